@@ -12,7 +12,7 @@ type Provider interface {
 	// Caps returns the provider's capabilities without connecting.
 	Caps() Caps
 	// Read returns the whole zone or an error, never a silently truncated zone. A provider that may not read the whole zone queries the
-	// given names, their ownership records and possible obstacles, and sets Snapshot.Blind. Server-generated DNSSEC records (RFC 4034,
+	// given names, their ownership records and possible obstacles, and sets Snapshot.Unread. Server-generated DNSSEC records (RFC 4034,
 	// RFC 5155) are omitted.
 	Read(ctx context.Context, zone string, names []string) (Snapshot, error)
 	// Apply applies each change set independently and returns one result per set, in order. After an error every outcome is unknown; read
@@ -33,8 +33,8 @@ type Caps struct {
 type Snapshot struct {
 	Serial uint32 // SOA serial; compare it as in RFC 1982
 	Sets   []RecordSet
-	// Blind explains what a partial read could not see. It is empty if the whole zone was read.
-	Blind string
+	// Unread explains what a partial read could not see. It is empty if the whole zone was read.
+	Unread string
 }
 
 // ChangeSet holds all changes to one name. It is never split, so the name's A, AAAA and ownership records stay consistent.

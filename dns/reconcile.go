@@ -14,8 +14,8 @@ type Options struct {
 	TakeOver      []string // names owned by others that may be overwritten
 	// Forget lists regions, clusters and pools that are no longer in the topology, and previous DNS zones. Their names may be deleted.
 	Forget []string
-	// Gone lists the sets that the caller deleted recently. They count towards the delete cap.
-	Gone []RecordSet
+	// RecentlyDeleted lists the sets that the caller deleted recently. They count towards the delete cap.
+	RecentlyDeleted []RecordSet
 }
 
 // Obstacle is a desired name that cannot be published, with the reason.
@@ -72,7 +72,7 @@ func Reconcile(w DesiredZone, actual Snapshot, o Options) (Reconciliation, error
 	r := newReconciler(w, actual, o)
 	changes := r.dropOversizedSets(PreserveUnreadClusters(r.diffManagedSets(), w.Zone, w.Names, r.managedSets(), r.unread...))
 	if !o.LiftDeleteCap {
-		if err := CheckDeletes(r.changesUnderDeleteCap(changes), w.Zone, r.setsUnderDeleteCap(), o.Gone...); err != nil {
+		if err := CheckDeletes(r.changesUnderDeleteCap(changes), w.Zone, r.setsUnderDeleteCap(), o.RecentlyDeleted...); err != nil {
 			return Reconciliation{}, err
 		}
 	}
@@ -106,7 +106,7 @@ func newReconciler(w DesiredZone, actual Snapshot, o Options) *reconciler {
 	r := &reconciler{
 		desired: w, actual: indexRecordSets(actual.Sets), existingNames: map[string]bool{}, owners: map[string]Ownership{},
 		publishable: map[string]bool{},
-		forget:      o.Forget, zoneHash: ZoneHash(w.forwardZone()), unknownPools: map[string]string{}, partialRead: actual.Blind != "",
+		forget:      o.Forget, zoneHash: ZoneHash(w.forwardZone()), unknownPools: map[string]string{}, partialRead: actual.Unread != "",
 	}
 	for _, zone := range o.Forget {
 		r.forgottenZoneHashes = append(r.forgottenZoneHashes, ZoneHash(zone))

@@ -144,7 +144,7 @@ func TestDeleteCapExemptsRemovedClusters(t *testing.T) {
 	}
 	w.Retired = retired
 	mustReconcile(t, w, zone, dns.Options{})
-	empty.Spec.Regions[0].Clusters[0].Leaves = true // its replicas are unknown
+	empty.Spec.Regions[0].Clusters[0].IsBeingRemoved = true // its replicas are unknown
 	for _, s := range mustApplyPlan(t, zone, mustReconcile(t, dns.NewDesiredZone(empty, nil, rest, nil, ports...), zone, dns.Options{})) {
 		if strings.Contains(s.Name+strings.Join(s.Values, " "), "use1") || strings.Contains(s.Name, "us-east1") {
 			t.Errorf("%s %s %v of a removed cluster remains", s.Name, s.Type, s.Values)

@@ -58,7 +58,7 @@ func TestReconcileWithWildcards(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			actual := dns.Snapshot{Sets: test.zone}
 			if test.partialRead {
-				actual.Blind = "read by queries"
+				actual.Unread = "read by queries"
 			}
 			plan, err := dns.Reconcile(test.wanted, actual, dns.Options{})
 			if err != nil {

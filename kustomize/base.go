@@ -113,7 +113,7 @@ func (b userBase) fillOverlayValues(v *templateValues, t *regions.Topology, c re
 			errs = append(errs, fmt.Errorf("spec.base: StatefulSet %s has a volume named \"%s\", a name that quorate reserves for "+
 				"certificates. Rename the volume", pool.Name, v.Volume))
 		}
-		if v.Image == "" && !v.Spread {
+		if v.Image == "" && !v.Expansion {
 			continue
 		}
 		container, err := chooseDatabaseContainer(pool.Name, userBaseContainer(t), containers)

@@ -12,7 +12,7 @@ import (
 
 // renderRegionExpansionPatch writes the patch that gives the replicas of a user base their DNS names and locality.
 func renderRegionExpansionPatch(files map[string][]byte, dir string, p profiles.Profile, v templateValues) error {
-	if !v.Spread {
+	if !v.Expansion {
 		return nil
 	}
 	return renderTemplateDir(files, p.UserBaseTemplates(), "own", dir, v)

@@ -48,7 +48,7 @@ type dnsServerValues struct {
 	Header                                  string
 	Name, Cluster, Namespace, Zone          string
 	Object                                  string // the name of every object
-	Record, Credentials                     string // the names of the state ConfigMap and the Secret
+	StateConfigMap, Credentials             string // the names of the state ConfigMap and the Secret
 	PodAccount, PriorityClass               string
 	OpenShift                               bool  // the namespace assigns the pods' UID
 	SleepsWithCommand                       bool  // instead of preStop.sleep
@@ -124,7 +124,7 @@ func newDNSServerValues(shared templateValues, t *regions.Topology, c regions.Cl
 	}
 	v := dnsServerValues{
 		Header: generatedFileHeader(t), Name: t.Metadata.Name, Cluster: c.Name, Namespace: c.Namespace, Zone: normalizedDNSZone(t),
-		Object: regions.DNSServerName(t.Metadata.Name), Record: regions.StateConfigMapName(t.Metadata.Name),
+		Object: regions.DNSServerName(t.Metadata.Name), StateConfigMap: regions.StateConfigMapName(t.Metadata.Name),
 		Credentials: regions.CredentialsSecretName(t.Metadata.Name), CredentialsDir: regions.CredentialsDir, StateDir: dnsServerStateDir,
 		Component:  regions.DNSServerComponent,
 		PodAccount: regions.DNSServerPodAccount(t.Metadata.Name), PriorityClass: config.PriorityClassName, APIPorts: apiServerPorts(t),

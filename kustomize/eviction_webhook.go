@@ -21,12 +21,12 @@ var webhookTemplates embed.FS
 const webhookDir = "eviction-webhook"
 
 type webhookValues struct {
-	Header, Name, Cluster, Namespace, Component string
-	Object, Global                              string // the names of the namespaced and the cluster-scoped objects
-	Record, Status, Credentials, CredentialsDir string
-	Image, FailurePolicy, Probe                 string
-	Match                                       string   // the CEL expression that selects the evictions
-	Accounts                                    []string // the ServiceAccounts of the other clusters' webhooks
+	Header, Name, Cluster, Namespace, Component         string
+	Object, Global                                      string // the names of the namespaced and the cluster-scoped objects
+	StateConfigMap, Status, Credentials, CredentialsDir string
+	Image, FailurePolicy, Probe                         string
+	Match                                               string   // the CEL expression that selects the evictions
+	Accounts                                            []string // the ServiceAccounts of the other clusters' webhooks
 	// Pods are the members' pods, and Subresources what the profile's commands need of them.
 	Pods, Subresources                   []string
 	GeneratedSecret                      string // empty if the profile has none
@@ -43,7 +43,7 @@ func renderEvictionWebhook(files map[string][]byte, dir string, t *regions.Topol
 	v := webhookValues{
 		Header: generatedFileHeader(t), Name: name, Cluster: c.Name, Namespace: c.Namespace, Component: regions.EvictionWebhookComponent,
 		Object: regions.EvictionWebhookName(name), Global: drains.QualifiedName(name, c.Namespace), Probe: drains.ProbeName(name),
-		Record: regions.StateConfigMapName(name), Status: drains.StatusName(name), Credentials: drains.SecretName(name),
+		StateConfigMap: regions.StateConfigMapName(name), Status: drains.StatusName(name), Credentials: drains.SecretName(name),
 		CredentialsDir: regions.CredentialsDir, Image: config.Image,
 		FailurePolicy: cmp.Or(config.FailurePolicy, t.InstalledIn(c.Name, regions.SettingFailurePolicy), "Fail"),
 		OpenShift:     t.Spec.PodSecurity == regions.PodSecurityOpenShift, LoadBalancers: t.MayHaveLoadBalancers(),

@@ -153,7 +153,7 @@ func renderOverlay(
 			return err
 		}
 	}
-	if err := v.renderClusterComponent(files, dir, v); err != nil || !v.Authority {
+	if err := v.renderClusterComponent(files, dir, v); err != nil || !v.HasDNSServer {
 		return err
 	}
 	return renderDNSServer(files, dir, t, c, v)

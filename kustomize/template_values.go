@@ -29,7 +29,7 @@ type templateValues struct {
 	PerZone      bool     // one StatefulSet per availability zone
 	DataChecks   bool     // spec.dataChecks is enabled
 	DataQuota    string   // spec.dataQuota in bytes; empty if unset
-	Spread       bool     // spec.spread is enabled
+	Expansion    bool     // spec.spread is enabled
 	Identity     bool     // spec.identity is enabled
 	Secure       bool     // replicas and clients use TLS certificates
 	Optional     bool     // plaintext connections are also accepted
@@ -70,8 +70,8 @@ type templateValues struct {
 	overlayLayers
 	// OwnCPULimit is true if this cluster has a CPU limit and the base has none.
 	OwnCPULimit bool
-	// Authority is true if the overlay includes the in-cluster DNS server.
-	Authority bool
+	// HasDNSServer is true if the overlay includes the in-cluster DNS server.
+	HasDNSServer bool
 	// Webhook is true with spec.evictionWebhook.
 	Webhook bool
 	Proxy   proxyValues
@@ -138,7 +138,7 @@ func baseTemplateValues(t *regions.Topology, p profiles.Profile) templateValues 
 		PerZone:      t.HasStatefulSetPerZone(),
 		DataChecks:   t.HasDataChecks(),
 		DataQuota:    dataQuotaBytes(t),
-		Spread:       regions.HasRegionExpansion(t),
+		Expansion:    regions.HasRegionExpansion(t),
 		Identity:     t.HasIdentity(),
 		Secure:       t.Secure(),
 		Optional:     t.Secure() && !regions.RequiresCertificates(t),
@@ -184,7 +184,7 @@ func overlayTemplateValues(base templateValues, t *regions.Topology, p profiles.
 	v.Issued = certManagerCertificates(t, c, p)
 	v.ClusterDomain = c.Name + "." + normalizedDNSZone(t)
 	v.DNSServers = t.PodDNSServers(c)
-	v.Authority = t.InClusterDNSServer() != nil
+	v.HasDNSServer = t.InClusterDNSServer() != nil
 	v.Image, v.Proxy = t.ImageOf(c), proxyTemplateValues(t, p, region.Name)
 	_, limits := t.ResourcesOf(c).WithDefaults()
 	v.OwnCPULimit = limits["cpu"] != "" && base.Limits["cpu"] == ""

@@ -27,7 +27,7 @@ func (ps *planState) archiveEvidence() []evidence.Kind {
 // takeFirstBackup comes last, because the replicas may first need a restart to mount the repository's Secret. A failed query counts as a
 // missing backup.
 func takeFirstBackup(ps *planState, b *planBuilder) {
-	if !ps.archives() || !ps.appliesDatabaseSettings || ps.GoesBack || ps.stage == lifecycle.Unknown ||
+	if !ps.archives() || !ps.appliesDatabaseSettings || ps.IsRollback || ps.stage == lifecycle.Unknown ||
 		len(b.plan.Held) > 0 {
 		return
 	}
@@ -72,7 +72,7 @@ func noteArchiveGap(ps *planState, b *planBuilder) {
 	case mayMove && primary != nil && primary.Failing:
 		b.addNote("archiving fails in " + primary.Replica.String() + ". If " + consequence +
 			". Repair archiving first, or run `quorate backup create` afterwards")
-	case ps.GoesBack && ps.Archive.NeedBackup():
+	case ps.IsRollback && ps.Archive.NeedBackup():
 		b.addNote("the repository may have no usable backup, and a rollback takes none. Run `quorate backup create` afterwards")
 	}
 }
@@ -80,7 +80,7 @@ func noteArchiveGap(ps *planState, b *planBuilder) {
 // mayMovePrimary assumes that any replica is the primary if primary is nil.
 func (ps *planState) mayMovePrimary(s Step, primary *archive.Report) bool {
 	switch {
-	case s.Traits().News == regions.ChangeLeader:
+	case s.Traits().HistoryChange == regions.ChangeLeader:
 		return true
 	case primary == nil:
 		return len(s.Disrupts) > 0
@@ -145,7 +145,7 @@ func refuseRestoreOverData(ps *planState, b *planBuilder) {
 
 func (ps *planState) isInstallationUnfinished() bool {
 	return ps.unverifiedRun() != "" || slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
-		runs, _ := s.Record.Runs.List() // an unreadable history has no runs
+		runs, _ := s.Stored.Runs.List() // an unreadable history has no runs
 		return s.MemberList.Bootstraps() ||
 			!slices.ContainsFunc(runs, func(r regions.RunRecord) bool { return r.Outcome == regions.OutcomeDone })
 	})

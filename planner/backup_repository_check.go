@@ -126,7 +126,7 @@ func (ps *planState) changesIdentityOrConfig(b *planBuilder, p *pool) bool {
 func (ps *planState) mayHaveUncheckedObjects() bool {
 	runs, _ := regions.KnownRuns(ps.clusterStates, ps.Now) // every cluster has a copy of each run
 	for _, run := range runs {
-		if run.Sets != "" && run.Step != "" {
+		if run.StatefulSetsDigest != "" && run.Step != "" {
 			return run.Outcome != regions.OutcomeDone && run.Done < run.Steps && slices.ContainsFunc(
 				[]string{repositoryCheckStepID, "/apply", "scripts", "/credentials", "certificates"}, // the steps of the preparePhase
 				func(part string) bool { return strings.HasSuffix(run.Step, part) })

@@ -27,7 +27,7 @@ func ensureCertificates(ps *planState, b *planBuilder) {
 	issueDueCertificates(ps, b, present, target)
 	rotateCA(ps, b, target)
 	expiry := certificates.EarliestCAExpiry(ps.clusterStates)
-	if kept, _ := certificates.Parse([]byte(ps.CA.Kept)); expiry.IsZero() && len(kept) > 0 { // a reinstallation or a restore
+	if kept, _ := certificates.Parse([]byte(ps.CA.Retained)); expiry.IsZero() && len(kept) > 0 { // a reinstallation or a restore
 		expiry = kept[0].NotAfter
 	}
 	switch {
@@ -54,7 +54,7 @@ func refuseMissingCertificates(ps *planState, b *planBuilder, steps []Step) {
 		switch secret := "Secret " + regions.CertificatesName(b.plan.Deployment); {
 		case s.Certificates == nil, !slices.Contains(clusters, s.Cluster), !slices.ContainsFunc(s.StatefulSets, mountsSecret),
 			b.plan.runsHook(HookCertificates):
-		case s.Certificates.Gone:
+		case s.Certificates.IsMissing:
 			b.addRefusal(Refusal{
 				Code: "secret-missing", Cluster: s.Cluster, Hint: "delete no pod, and issue the certificates first: quorate apply",
 				Message: s.Cluster + ": " + secret + " is missing, so a new pod cannot start",
@@ -150,10 +150,10 @@ func rotateLostCA(ps *planState, b *planBuilder, generation int) {
 }
 
 // hasUnverifiedCertificates reports whether a run issued certificates but stopped before verifying that all replicas serve them.
-func (s *targetCluster) hasUnverifiedCertificates() bool { return s.state.Record.Trust.Unproven != "" }
+func (s *targetCluster) hasUnverifiedCertificates() bool { return s.state.Stored.Trust.Unproven != "" }
 
 func verifyCertificatesStep(s *targetCluster, generation int) Step {
-	why := "run " + s.state.Record.Trust.Unproven + " stopped before verifying the certificates"
+	why := "run " + s.state.Stored.Trust.Unproven + " stopped before verifying the certificates"
 	return certificatesStep(s, "", "Verify that the replicas in "+s.name+" serve their new certificates", why, generation)
 }
 

@@ -11,11 +11,11 @@ import (
 
 // CA describes the deployment's certificate authority when certificates must be issued (see NeedsCAStatus). It contains no key.
 type CA struct {
-	Asked bool
-	// Kept has the PEM certificates of the CAs whose keys are stored in clusters, and KeptIn names those clusters. Both are empty if no
-	// reachable cluster has a key.
-	Kept   string
-	KeptIn []string
+	WasRead bool
+	// Retained has the PEM certificates of the CAs whose keys are stored in clusters, and RetainedIn names those clusters. Both are empty
+	// if no reachable cluster has a key.
+	Retained   string
+	RetainedIn []string
 	// Supplied is set if the user has passed a saved CA to a restore. It counts as kept.
 	Supplied bool
 	// Unread is the reason why the CA Secrets could not be read, if any.
@@ -46,13 +46,13 @@ const (
 func (in Input) caKeyStatus() caKeyStatus {
 	certified := in.clustersWithCertificates()
 	switch ca := in.CA; {
-	case !ca.Asked || ca.Unread != "":
+	case !ca.WasRead || ca.Unread != "":
 		return caKeyAvailable
 	case ca.Problem != "":
 		return caKeyInvalid
-	case ca.Kept != "" && len(certified) > 0 && ca.Trust.Trusted != "" && !ca.Trust.IncludesAny(ca.Kept):
+	case ca.Retained != "" && len(certified) > 0 && ca.Trust.Trusted != "" && !ca.Trust.IncludesAny(ca.Retained):
 		return caKeyUntrusted
-	case ca.Kept != "":
+	case ca.Retained != "":
 		return caKeyAvailable
 	case len(in.unavailableClusters()) > 0 && (len(certified) > 0 || in.hadTLSClients()):
 		return caKeyUnreachable
@@ -88,8 +88,8 @@ func (in Input) hadTLSClients() bool {
 		if slices.ContainsFunc(s.AllPods(), regions.PodState.Running) || lastRanWithoutTLS(in.Topology, s) {
 			return false // callers have ruled out running replicas with certificates
 		}
-		database := s.Record.Database
-		recorded, pvcs = recorded || s.Record.Exists, pvcs || len(s.Claims) > 0
+		database := s.Stored.Database
+		recorded, pvcs = recorded || s.Stored.Exists, pvcs || len(s.PVCs) > 0
 		data = data || database.ClusterID != "" || database.Installed != "" || database.IntentRun != ""
 	}
 	return data || pvcs && !recorded
@@ -142,8 +142,8 @@ func UnrecordedTrustBundles(in Input) map[string]string {
 	out := map[string]string{}
 	for _, s := range in.availableStates() {
 		certs := s.Certificates
-		known := certs != nil && certs.Trusted != "" && certs.Unmounted == "" && s.Record.Exists && s.Record.Trust.Unproven == ""
-		if known && in.Topology.IssuesCertificates() && s.Record.Trust.Trusted != certs.Trusted {
+		known := certs != nil && certs.Trusted != "" && certs.Unmounted == "" && s.Stored.Exists && s.Stored.Trust.Unproven == ""
+		if known && in.Topology.IssuesCertificates() && s.Stored.Trust.Trusted != certs.Trusted {
 			out[s.Cluster] = certs.Trusted
 		}
 	}
@@ -197,7 +197,7 @@ func announceNewCA(ps *planState, b *planBuilder) {
 		b.addNote("no cluster has the CA of the original database, so this plan creates a new CA. " + consequence + ". To use a saved " +
 			"CA instead, pass --ca-certificate and --ca-key")
 	case !ps.CA.Supplied && slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
-		return s.Record.Restore.IsUnfinished() && s.Record.Restore.NewCA
+		return s.Stored.Restore.IsUnfinished() && s.Stored.Restore.NewCA
 	}):
 		b.addNote("an earlier attempt has created a new CA. " + consequence)
 	default:
@@ -208,7 +208,7 @@ func announceNewCA(ps *planState, b *planBuilder) {
 
 func noteLostCAKey(ps *planState, b *planBuilder) {
 	b.addNote("no cluster has the private key of the current CA, so quorate creates a new CA. The replicas will trust both CAs. " +
-		strings.Join(ps.CA.Trust.Told, "; "))
+		strings.Join(ps.CA.Trust.Reports, "; "))
 	if keyless := ps.clustersWithLostKeys(); len(keyless) > 0 {
 		b.addNote(fmt.Sprintf("the replicas in %s have also lost their private keys, so they get certificates from the new CA "+
 			"immediately. "+
@@ -221,7 +221,7 @@ func noteLostCAKey(ps *planState, b *planBuilder) {
 func (in Input) clustersWithLostKeys() []string {
 	return slices.DeleteFunc(in.clustersWithCertificates(), func(cluster string) bool {
 		certs := findClusterState(in.availableStates(), cluster).Certificates
-		return certs != nil && !certs.Gone
+		return certs != nil && !certs.IsMissing
 	})
 }
 
@@ -229,7 +229,7 @@ func (in Input) clustersWithLostKeys() []string {
 func CARefusal(in Input) *Refusal {
 	secret := regions.CASecretName(in.Topology.Metadata.Name)
 	restore := fmt.Sprintf("restore Secret %s from a backup into its original namespace in any one cluster", secret)
-	trustDetails := strings.Join(in.CA.Trust.Told, "; ")
+	trustDetails := strings.Join(in.CA.Trust.Reports, "; ")
 	switch in.caKeyStatus() {
 	case caKeyUnreachable:
 		return &Refusal{
@@ -242,7 +242,7 @@ func CARefusal(in Input) *Refusal {
 	case caKeyUntrusted:
 		return &Refusal{
 			Code: "ca-foreign", Message: fmt.Sprintf("the CA in Secret %s in %s is not the CA that the replicas trust (%s)", secret,
-				strings.Join(in.CA.KeptIn, ", "), trustDetails),
+				strings.Join(in.CA.RetainedIn, ", "), trustDetails),
 			Hint: "restore the correct Secret from a backup. Without a backup, delete the Secret in these clusters, then create a new " +
 				"CA with `quorate certs rotate --ca`",
 		}

@@ -21,17 +21,17 @@ func TestCAKeyRefusals(t *testing.T) {
 		return string(ca.Certificate())
 	}
 	own, other := newCA(), newCA()
-	trusted, unknown := certificates.MajorityTrust{Trusted: own}, certificates.MajorityTrust{Told: []string{"use1 does not say"}}
+	trusted, unknown := certificates.MajorityTrust{Trusted: own}, certificates.MajorityTrust{Reports: []string{"use1 does not say"}}
 	for name, test := range map[string]struct {
 		running, trustedAtStart, unreachable, keysLost bool
 		ca                                             CA
 		rotation                                       Rotation
 		code                                           string
 	}{
-		"a cluster stores the key":           {running: true, ca: CA{Kept: own, Trust: trusted}},
-		"key stored, replica trust unknown":  {running: true, ca: CA{Kept: own, Trust: unknown}},
-		"key of another CA":                  {running: true, ca: CA{Kept: other, Trust: trusted}, code: "ca-foreign"},
-		"key of another CA, nothing running": {ca: CA{Kept: other, Trust: trusted}},
+		"a cluster stores the key":           {running: true, ca: CA{Retained: own, Trust: trusted}},
+		"key stored, replica trust unknown":  {running: true, ca: CA{Retained: own, Trust: unknown}},
+		"key of another CA":                  {running: true, ca: CA{Retained: other, Trust: trusted}, code: "ca-foreign"},
+		"key of another CA, nothing running": {ca: CA{Retained: other, Trust: trusted}},
 		"the Secret is damaged":              {running: true, ca: CA{Problem: "damaged", Trust: trusted}, code: "ca-unfit"},
 		"reading the Secret is forbidden":    {running: true, ca: CA{Unread: "forbidden", Trust: trusted}},
 		"the key is lost":                    {running: true, ca: CA{Trust: trusted}, code: codeCAKeyLost},
@@ -59,8 +59,8 @@ func TestCAKeyRefusals(t *testing.T) {
 		mounted := map[string]any{"secret": map[string]any{"secretName": "quorate-bank-certificates"}}
 		template := map[string]any{"spec": map[string]any{"volumes": []any{mounted}}}
 		state := regions.ClusterState{
-			Cluster: "use1", Certificates: &regions.CertificatesState{Gone: test.keysLost},
-			Record: regions.StateConfigMap{Exists: true, Database: regions.DatabaseRecord{Installed: "run"}},
+			Cluster: "use1", Certificates: &regions.CertificatesState{IsMissing: test.keysLost},
+			Stored: regions.StateConfigMap{Exists: true, Database: regions.DatabaseRecord{Installed: "run"}},
 			StatefulSets: []regions.StatefulSetState{{
 				Name: "bank", CurrentRevision: "now", Revisions: []regions.Revision{{Name: "now", Template: template}},
 			}},
@@ -74,7 +74,7 @@ func TestCAKeyRefusals(t *testing.T) {
 		if test.unreachable {
 			second.Unreachable = "no answer"
 		}
-		test.ca.Asked = true
+		test.ca.WasRead = true
 		in := Input{
 			Topology: topology, Observed: []Observation{{Cluster: "use1", State: state}, second}, CA: test.ca, Rotation: test.rotation,
 			Now:     time.Now(),
@@ -97,7 +97,7 @@ func TestUnverifiedCertificatesAreVerifiedByNextRun(t *testing.T) {
 		s := &targetCluster{
 			name: "use1", state: regions.ClusterState{
 				Cluster: "use1",
-				Record:  regions.StateConfigMap{Trust: regions.TrustRecord{Unproven: run}},
+				Stored:  regions.StateConfigMap{Trust: regions.TrustRecord{Unproven: run}},
 			},
 		}
 		pic := &planState{clusters: []*targetCluster{s}, Input: Input{Topology: &regions.Topology{}}}

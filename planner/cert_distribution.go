@@ -76,7 +76,7 @@ func (i certManagerState) needsRestartToTrust(changed bool) bool {
 func (i certManagerState) trustReloadReason(s *targetCluster) string {
 	switch {
 	case s.hasUnverifiedCertificates():
-		return "an earlier run (" + s.state.Record.Trust.Unproven + ") stopped before verifying that the replicas had loaded the " +
+		return "an earlier run (" + s.state.Stored.Trust.Unproven + ") stopped before verifying that the replicas had loaded the " +
 			"trusted CA certificates"
 	case i.pending:
 		return "new certificates are being issued"
@@ -151,11 +151,11 @@ func DistributionBlockers(t *regions.Topology, cluster string, states []regions.
 		if !RunsWithCertificates(t, s) || s.Certificates == nil {
 			continue
 		}
-		trusts := s.Record.Trust.Trusted // the bundle that a run verified as loaded
+		trusts := s.Stored.Trust.Trusted // the bundle that a run verified as loaded
 		if trusts == "" {
 			trusts = s.Certificates.Trusted
 		}
-		if s.Record.Trust.Unproven != "" {
+		if s.Stored.Trust.Unproven != "" {
 			out = append(out, "the replicas in "+s.Cluster+" to reload their trust bundle")
 		}
 		present := certificates.ClusterFiles{Trusted: trusts, Chains: offered.Chains}
@@ -205,8 +205,8 @@ func shortLifetimeProblem(t *regions.Topology, state regions.ClusterState, all [
 		return ""
 	}
 	of := "the earliest certificate"
-	if first.Authority != "" {
-		of = "CA " + texts.SafeValue(first.Authority)
+	if first.CA != "" {
+		of = "CA " + texts.SafeValue(first.CA)
 	}
 	return fmt.Sprintf("the certificates are valid for only %d days (%s expires on %s), but tls.handOn requires at least %d days. "+
 		"Renewed certificates reach the other clusters only when you run quorate", int(first.At.Sub(notBefore).Hours()/24), of,

@@ -43,11 +43,11 @@ func CAExpiryWarning(t *regions.Topology, cluster string, all []regions.ClusterS
 		return ""
 	}
 	first := certificates.EarliestExpiry([]regions.ClusterState{{Cluster: cluster, Certificates: offered}})
-	if first.Authority == "" {
+	if first.CA == "" {
 		return ""
 	}
 	return fmt.Sprintf("the certificates in %s stop working on %s, when their CA %s expires; replicas will then reject each other. "+
-		"Before that date, %s", cluster, first.At.UTC().Format(time.DateOnly), texts.SafeValue(first.Authority),
+		"Before that date, %s", cluster, first.At.UTC().Format(time.DateOnly), texts.SafeValue(first.CA),
 		ReissueCertificatesHint(t, cluster))
 }
 

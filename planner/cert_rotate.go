@@ -122,7 +122,7 @@ func (p *Plan) rotationBlocker(states []regions.ClusterState, rotation Rotation)
 // lostCARotationBlocker explains why a CA with a lost key cannot be rotated now. The same run may recreate missing replicas and objects,
 // which may be missing for lack of certificates, but must not change existing ones.
 func (p *Plan) lostCARotationBlocker() (message, hint string) {
-	if p.changesExistingObjects() || len(p.Leavers)+p.Summary.Removed > 0 {
+	if p.changesExistingObjects() || len(p.RemovedClusters)+p.Summary.Removed > 0 {
 		return "the topology has other changes that would modify objects in the clusters",
 			"revert the other topology changes and rotate the CA. Then make the other changes again"
 	}
@@ -133,7 +133,7 @@ func (p *Plan) lostCARotationBlocker() (message, hint string) {
 func (p *Plan) changesOnlyCertificates() bool {
 	return !p.HasStep(func(t Traits) bool { return t.Replicas == EffectAdds || t.Replicas == EffectChangesMembership }) &&
 		!p.changesExistingObjects() &&
-		len(p.Leavers) == 0 && !slices.ContainsFunc(p.Objects, func(o ObjectChange) bool { return len(o.Fields) == 0 })
+		len(p.RemovedClusters) == 0 && !slices.ContainsFunc(p.Objects, func(o ObjectChange) bool { return len(o.Fields) == 0 })
 }
 
 // changesExistingObjects ignores the trust annotation.

@@ -54,7 +54,7 @@ func refuseInvalidCertificates(ps *planState, b *planBuilder) {
 
 // renewalHint asks for a longer-lived CA if the current one expires too early, and otherwise lists the required names.
 func (ps *planState) renewalHint(s *targetCluster) string {
-	if first, _ := certificates.IssuedValidityPeriod(ps.Topology, s.name, ps.clusterStates); first.Authority != "" {
+	if first, _ := certificates.IssuedValidityPeriod(ps.Topology, s.name, ps.clusterStates); first.CA != "" {
 		return ReissueCertificatesHint(ps.Topology, s.name)
 	}
 	return "the replicas' certificate must be valid for " + strings.Join(certificates.ReplicaDNSNames(ps.Topology, s.spec),
@@ -90,7 +90,7 @@ func withOnlyUserProvidedCertificates(states []regions.ClusterState) []regions.C
 	out := slices.Clone(states)
 	for i, s := range out {
 		if s.Certificates != nil {
-			out[i].Certificates = &regions.CertificatesState{Brought: s.Certificates.Brought, HandedOn: s.Certificates.HandedOn}
+			out[i].Certificates = &regions.CertificatesState{Provided: s.Certificates.Provided, HandedOn: s.Certificates.HandedOn}
 		}
 	}
 	return out
@@ -153,7 +153,7 @@ func (ps *planState) allClustersTrustBothCAs() bool {
 	also := certificates.Bundle(ps.Topology.Spec.TLS.AlsoTrust)
 	return also != "" && !slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
 		certs := s.Certificates
-		return certs == nil || certs.Brought == nil || certificates.Bundle(also, certs.Brought.Trusted) != also ||
+		return certs == nil || certs.Provided == nil || certificates.Bundle(also, certs.Provided.Trusted) != also ||
 			certificates.Bundle(certs.Trusted, also) != certificates.Bundle(certs.Trusted)
 	})
 }

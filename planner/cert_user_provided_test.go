@@ -50,7 +50,7 @@ func TestIssuerChangeRequiresTrustedCA(t *testing.T) {
 			clusters: []*targetCluster{{name: "use1", objects: []regions.ObjectState{state}}},
 		}
 		pic.clusterStates = []regions.ClusterState{{Cluster: "use1", Certificates: &regions.CertificatesState{
-			Trusted: test.trusted, Brought: &regions.CertificatesState{Trusted: string(previous.Certificate())},
+			Trusted: test.trusted, Provided: &regions.CertificatesState{Trusted: string(previous.Certificate())},
 		}}}
 		d := &planBuilder{plan: &Plan{}}
 		refuseUntrustedIssuer(pic, d)
@@ -122,7 +122,7 @@ func TestUserProvidedCertificatesAfterDisablingTLS(t *testing.T) {
 		var states []regions.ClusterState
 		for _, c := range topology.Spec.Regions[0].Clusters {
 			certs := *previous
-			certs.Brought = next
+			certs.Provided = next
 			states = append(states, regions.ClusterState{
 				Cluster: c.Name, Certificates: &certs,
 				Pods:         []regions.PodState{{ID: regions.ReplicaID{Cluster: c.Name, Pool: "bank"}, Revision: "now"}},
@@ -154,7 +154,7 @@ func TestShortLivedCertificatesAreNotDistributed(t *testing.T) {
 		{regions.CertDistributionEnabled, 100, false, true},
 		{"", 60, false, true},
 	} {
-		topology.Spec.TLS = regions.TLS{Mode: regions.TLSCertManager, HandOn: test.handOn}
+		topology.Spec.TLS = regions.TLS{Mode: regions.TLSCertManager, Distribution: test.handOn}
 		ca, err := certificates.NewCA("bank", now.AddDate(0, 0, test.days).Add(-certificates.CALifetime), rand.Reader)
 		if err != nil {
 			t.Fatal(err)
@@ -168,7 +168,7 @@ func TestShortLivedCertificatesAreNotDistributed(t *testing.T) {
 			issued.Chains[want.File] = string(pair.Certificate)
 		}
 		states := []regions.ClusterState{{
-			Cluster: "use1", Certificates: &regions.CertificatesState{Brought: issued, HandedOn: test.distributed},
+			Cluster: "use1", Certificates: &regions.CertificatesState{Provided: issued, HandedOn: test.distributed},
 		}}
 		if problems := CertificateProblems(topology, nil, "use1", states, now); (len(problems) == 0) != test.valid {
 			t.Errorf("%+v: %v", test, problems)

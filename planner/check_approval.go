@@ -38,7 +38,7 @@ func (s *SavedPlan) savedSettingDrift(fresh *Plan, ps *planState) []Drift {
 		return nil
 	}
 	// Without the live values, the user has approved the topology. That covers them unless another topology was applied since.
-	if s.lacksConfiguration() && (s.Basis.Applied == "" || s.Basis.Applied == ps.lastAppliedDigest(s.Digest)) {
+	if s.lacksConfiguration() && (s.Baseline.Applied == "" || s.Baseline.Applied == ps.lastAppliedDigest(s.Digest)) {
 		return s.settingDrift(lists.Filter(fresh.Settings, isExistingAccount)) // the topology shows neither a password nor an adoption
 	}
 	return s.settingDrift(lists.Filter(s.settingsToCompare(fresh), func(c SettingChange) bool {
@@ -49,15 +49,15 @@ func (s *SavedPlan) savedSettingDrift(fresh *Plan, ps *planState) []Drift {
 
 // lacksConfiguration reports whether the plan was saved offline, or by a role that may not query the database.
 func (s *SavedPlan) lacksConfiguration() bool {
-	return s.Basis.Offline || slices.Contains(s.Notes, noteConfigurationNotCompared)
+	return s.Baseline.Offline || slices.Contains(s.Notes, noteConfigurationNotCompared)
 }
 
 // lastAppliedDigest returns what the latest run has applied, apart from the runs of one plan.
 func (ps *planState) lastAppliedDigest(ignoredPlan string) string {
 	runs, _ := regions.KnownRuns(ps.clusterStates, ps.Now) // every cluster has a copy of each run
 	for _, run := range runs {
-		if run.Sets != "" && (run.Plan != ignoredPlan || ignoredPlan == "") {
-			return run.Sets
+		if run.StatefulSetsDigest != "" && (run.Plan != ignoredPlan || ignoredPlan == "") {
+			return run.StatefulSetsDigest
 		}
 	}
 	return ""

@@ -45,13 +45,13 @@ func effectsOf(s Step, t Traits) effects {
 		has    bool
 	}{
 		{effectTakesDown, s.Disruptive() || t.Replicas == EffectRestarts || t.Replicas == EffectStops || t.Reroutes},
-		{effectPlannedOutage, t.Calm && s.Disruptive()},
+		{effectPlannedOutage, t.IsPlannedOutage && s.Disruptive()},
 		{effectStartsPods, t.Replicas == EffectRestarts || t.Replicas == EffectAdds},
 		{effectChangesTemplate, t.Renews && t.Replicas == EffectRestarts},
 		{effectRemovesMember, removesMember(s) || t.PreparesRemoval || s.StopsOnPause()},
 		{effectGivesUpVolume, t.KeepsDisks || t.Destroys || t.MovesVolumes},
 		{effectIrreversible, t.Final != ""},
-		{effectFinalizes, t.News == regions.ChangeFinalized},
+		{effectFinalizes, t.HistoryChange == regions.ChangeFinalized},
 		{effectAppliesTopology, t.Overlay},
 		{effectResizesVolume, t.Resizes},
 		{effectRecreatesStatefulSet, t.Orphans},
@@ -62,7 +62,7 @@ func effectsOf(s Step, t Traits) effects {
 		{effectBeginsRecovery, p.Phase == regions.RestoreSwitching},
 		{effectMovesLeader, t.MovesLeader},
 		{effectCleansUp, p.isCleanUp()},
-		{effectAwaitsReplicas, t.Gate || t.Whole && !t.BringsBack},
+		{effectAwaitsReplicas, t.IsHealthCheck || t.LeavesReady && !t.RestoresReplicas},
 		{effectImports, p.Import != nil && !p.Import.Continues},
 	} {
 		if e.has {
@@ -89,7 +89,7 @@ func (p *Plan) IsRecheckedUnderLock() bool {
 // stepToCheck returns the step that s commits the run to. Once a region is marked as evacuated, no plan restarts its replicas, so the
 // mark has the checks of the step that stops them.
 func (p *Plan) stepToCheck(s Step) Step {
-	if s.Traits().News != regions.ChangeEvacuated {
+	if s.Traits().HistoryChange != regions.ChangeEvacuated {
 		return s
 	}
 	if at := slices.IndexFunc(p.Steps, func(next Step) bool { return slices.Contains(next.Needs, s.ID) }); at >= 0 {
@@ -102,11 +102,11 @@ func (p *Plan) stepToCheck(s Step) Step {
 // cannot be abandoned. Unknown evidence never defers such a step.
 func (ps *planState) restoresService(s Step) bool {
 	t := s.Traits()
-	startsMissing := t.BringsBack || s.Payload.Missing || s.Payload.Together && t.Replicas == EffectAdds
+	startsMissing := t.RestoresReplicas || s.Payload.Missing || s.Payload.Together && t.Replicas == EffectAdds
 	return disruption.Facts{
 		Sick: s.Payload.Repairs && ps.running == nil, Down: ps.repairsDownReplicas(s),
-		Recovers: ps.restoring || startsMissing || len(s.Payload.Leavers) > 0 || ps.finishesMembershipChange(s) ||
-			t.News == regions.ChangeCertificates && ps.hasExpiredCertificates(),
+		Recovers: ps.restoring || startsMissing || len(s.Payload.RemovedClusters) > 0 || ps.finishesMembershipChange(s) ||
+			t.HistoryChange == regions.ChangeCertificates && ps.hasExpiredCertificates(),
 	}.Class().IsRepair()
 }
 
@@ -121,7 +121,7 @@ func (ps *planState) finishesMembershipChange(s Step) bool {
 
 func (ps *planState) repairsDownReplicas(s Step) bool {
 	t, targets := s.Traits(), s.Payload.Targets
-	repairs := t.Replicas == EffectRestarts || s.Payload.Replaces || t.Whole || t.Resizes
+	repairs := t.Replicas == EffectRestarts || s.Payload.Replaces || t.LeavesReady || t.Resizes
 	return repairs && len(targets) > 0 && !slices.ContainsFunc(targets, func(id regions.ReplicaID) bool {
 		p := ps.findPool(id)
 		return p == nil || id.Ordinal >= p.members || p.isReady(id.Ordinal)

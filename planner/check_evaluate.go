@@ -138,7 +138,7 @@ func checkSteps(ps *planState, b *planBuilder) {
 	}
 	if len(b.plan.Refusals) == 0 {
 		deferUnknownSteps(ps, b, checks)
-	} else if b.plan.Destroys || b.plan.HasStep(func(t Traits) bool { return t.Calm }) {
+	} else if b.plan.Destroys || b.plan.HasStep(func(t Traits) bool { return t.IsPlannedOutage }) {
 		b.plan.Steps, b.plan.Objects = []Step{}, []ObjectChange{} // no part of it can run alone
 	}
 }

@@ -46,7 +46,7 @@ func (ps *planState) stoppedReplicas(s Step) []regions.ReplicaID {
 // givesUpVolume reports whether the step takes the volume of a member, or commits the run to that.
 func givesUpVolume(s Step) bool {
 	t := s.Traits()
-	return s.Payload.LoseDisk && t.Destroys || s.Payload.Replaces && (t.KeepsDisks || t.Final != "" && !s.Payload.KeepsDisk)
+	return s.Payload.DiscardVolume && t.Destroys || s.Payload.Replaces && (t.KeepsDisks || t.Final != "" && !s.Payload.KeepsDisk)
 }
 
 // isOldVolumeGone reports whether the step continues a replacement whose replica no longer has the volume that was marked.
@@ -58,7 +58,7 @@ func (ps *planState) isOldVolumeGone(s Step) bool {
 	if state == nil {
 		return false
 	}
-	change := state.Record.MembershipChangeOf(s.Payload.Targets[0])
+	change := state.Stored.MembershipChangeOf(s.Payload.Targets[0])
 	return change != nil && len(change.Disks) > 0 &&
 		!slices.ContainsFunc(change.Disks, func(old regions.RetainedVolumeRef) bool { return old.FindPVC(*state) != nil })
 }
@@ -99,7 +99,7 @@ func (ps *planState) mayStopServingReplica(s Step) bool {
 		slices.ContainsFunc(ps.stoppedReplicas(s), func(id regions.ReplicaID) bool { return !ps.isStopped(id) })
 }
 
-func (ps *planState) mayGiveUpLastCopy(s Step) bool {
+func (ps *planState) mayReleaseLastCopy(s Step) bool {
 	if len(s.Payload.Discards) > 0 {
 		return ps.stage.IsInstalled()
 	}
@@ -124,7 +124,7 @@ func neededReplicaEvidence(ps *planState, _ *Plan, s Step) []evidence.Kind {
 }
 
 func lastCopyEvidence(ps *planState, _ *Plan, s Step) []evidence.Kind {
-	return onlyIf(ps.mayGiveUpLastCopy(s), ps.participationEvidence(s)...)
+	return onlyIf(ps.mayReleaseLastCopy(s), ps.participationEvidence(s)...)
 }
 
 // participationAt returns what the members contribute just before a step. A plan assumes that its earlier steps recover their targets.
@@ -137,7 +137,7 @@ func (b *planBuilder) participationAt(ps *planState, s Step) participation.View 
 		if earlier.ID == s.ID {
 			break
 		}
-		if t := earlier.Traits(); !earlier.Payload.Replaces && (t.Replicas == EffectRestarts || t.Replicas == EffectAdds || t.Whole) {
+		if t := earlier.Traits(); !earlier.Payload.Replaces && (t.Replicas == EffectRestarts || t.Replicas == EffectAdds || t.LeavesReady) {
 			view = view.With(earlier.Payload.Targets...)
 		}
 	}
@@ -186,7 +186,7 @@ func (b *planBuilder) holdBackNeededReplica(s Step, targets []regions.ReplicaID,
 	if len(verdict.Lacking) > 0 {
 		hint = "bring " + joinIDs(verdict.Lacking) + " back first; `quorate status` shows how"
 	}
-	if s.Traits().Replicas == EffectRestarts && !s.Payload.Replaces && !s.Payload.LoseDisk {
+	if s.Traits().Replicas == EffectRestarts && !s.Payload.Replaces && !s.Payload.DiscardVolume {
 		hint += ". " + hintAcceptOutage
 	}
 	if b.running != nil || !isApply(b.plan, s) && len(b.plan.UnavailableClusters()) == 0 {
@@ -202,7 +202,7 @@ func refuseLastCopies(ps *planState, b *planBuilder, steps []Step) {
 	if b.plan.Lifecycle().IsNew() || len(b.plan.Refusals) > 0 {
 		return
 	}
-	for _, s := range lists.Filter(steps, ps.mayGiveUpLastCopy) {
+	for _, s := range lists.Filter(steps, ps.mayReleaseLastCopy) {
 		// A role that may only delete retained volumes cannot query the database, so the pods' status has to do.
 		isDeletion := len(s.Payload.Discards) > 0 && ps.Evidence != nil
 		if !isDeletion && (ps.isLeftToEngine() || !ps.canQueryParticipation()) {

@@ -46,7 +46,7 @@ func quorumEvidence(ps *planState, p *Plan, s Step) []evidence.Kind {
 	if !s.Disruptive() || s.Payload.AcceptsOutage {
 		return nil
 	}
-	needsRegion := !s.Traits().Calm && p.GoalDuringDisruption() == regions.FailureRegion
+	needsRegion := !s.Traits().IsPlannedOutage && p.GoalDuringDisruption() == regions.FailureRegion
 	return append(ps.replicationEvidence(), onlyIf(needsRegion && PlacementQuery(ps.Input) != nil, evidence.Placement)...)
 }
 
@@ -60,7 +60,7 @@ func refuseQuorumLoss(_ *planState, b *planBuilder, steps []Step) {
 	}
 	for _, s := range steps {
 		at := &planBuilder{plan: b.plan, members: b.membersAt(s), scalesUp: b.scalesUp}
-		if s.Traits().Calm && s.Disruptive() {
+		if s.Traits().IsPlannedOutage && s.Disruptive() {
 			at.refuseUnacceptedOutage(s, b.running != nil)
 			continue
 		}
@@ -84,7 +84,7 @@ func refuseQuorumLoss(_ *planState, b *planBuilder, steps []Step) {
 func (b *planBuilder) refuseUnacceptedOutage(s Step, isRunning bool) {
 	tolerance, isUnknown := b.members.FaultTolerance(s.Disrupts...), b.members.Layout.Model == regions.ModelNone
 	switch {
-	case s.Payload.AcceptsOutage && (!isRunning || isUnknown || s.Exposure == nil || !s.Exposure.HasQuorum()):
+	case s.Payload.AcceptsOutage && (!isRunning || isUnknown || s.FaultTolerance == nil || !s.FaultTolerance.HasQuorum()):
 	case isUnknown:
 		b.addRefusal(Refusal{
 			Code: "drill-unknown", Message: "cannot determine whether the database tolerates the loss of " + b.plan.describeOutage(s),
@@ -94,7 +94,7 @@ func (b *planBuilder) refuseUnacceptedOutage(s Step, isRunning bool) {
 		b.addRefusal(Refusal{
 			Code: codeOutage, Hint: hintOutage,
 			Message: fmt.Sprintf("this would cause an outage: the database would lose quorum without %s (quorum margin %d)%s",
-				b.plan.describeOutage(s), tolerance.Slack, b.describeWeakestRule()),
+				b.plan.describeOutage(s), tolerance.QuorumMargin, b.describeWeakestRule()),
 		})
 	}
 }
@@ -120,16 +120,16 @@ func placementEvidence(ps *planState, _ *Plan, s Step) []evidence.Kind {
 // refuseMisplacedVoters refuses a planned outage that the ranges that depend on one region may not survive.
 func refuseMisplacedVoters(ps *planState, b *planBuilder, steps []Step) {
 	isRefused := slices.ContainsFunc(b.plan.Refusals, func(r Refusal) bool { return r.Code == codeOutage })
-	if ps.Placing == nil || ps.Placing.Left == 0 || isRefused {
+	if ps.Placement == nil || ps.Placement.Left == 0 || isRefused {
 		return
 	}
 	for _, s := range steps {
 		members := b.membersAt(s)
-		members.Layout.Replication = []regions.ReplicationRule{ps.Placing.AsReplicationRule(defaultVoters(ps.Input))}
+		members.Layout.Replication = []regions.ReplicationRule{ps.Placement.AsReplicationRule(defaultVoters(ps.Input))}
 		if !s.Payload.AcceptsOutage && !members.FaultTolerance(s.Disrupts...).HasQuorum() {
 			b.addRefusal(Refusal{
 				Code: codeOutage, Message: fmt.Sprintf("this could cause an outage: the database has %s, and this plan stops %s",
-					ps.Placing, b.plan.describeOutage(s)),
+					ps.Placement, b.plan.describeOutage(s)),
 				Hint: "wait until the database has rebalanced its voters; `quorate status` shows the progress. " +
 					"Alternatively, " + hintOutage,
 			})
@@ -174,8 +174,8 @@ func (b *planBuilder) withoutTargets(s Step, later []Step) *planBuilder {
 // noteUnverifiedTolerance warns if the plan's fault tolerance is assumed although the database should have reported it.
 func noteUnverifiedTolerance(ps *planState, b *planBuilder) {
 	for _, kind := range []evidence.Kind{evidence.Replication, evidence.Placement} {
-		if result := ps.Evidence[kind]; result.Status == evidence.Failed && b.plan.Promise.Now.HasQuorum() {
-			b.plan.Promise.Unverified = true
+		if result := ps.Evidence[kind]; result.Status == evidence.Failed && b.plan.Goal.Now.HasQuorum() {
+			b.plan.Goal.Unverified = true
 			b.addNote("the fault tolerance in this plan is not verified and may be lower, because quorate could not read " +
 				kind.Description() + " (" + texts.SafeLine(result.Cause) + ")")
 			return

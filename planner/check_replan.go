@@ -97,7 +97,7 @@ func (p *Plan) describeOtherSteps(fresh *Plan) (out []string) {
 		case was == nil || !s.needsApproval():
 		case !was.covers(s):
 			out = append(out, "step \""+was.Summary+"\" would now affect other replicas or data")
-		case was.keepsQuorum() && s.Exposure != nil && !s.keepsQuorum() && s.Traits().Calm:
+		case was.keepsQuorum() && s.FaultTolerance != nil && !s.keepsQuorum() && s.Traits().IsPlannedOutage:
 			out = append(out, "step \""+was.Summary+"\" would now cause an outage")
 		}
 	}
@@ -112,10 +112,10 @@ func (p *Plan) describeOtherSteps(fresh *Plan) (out []string) {
 // isNeverSkipped reports whether the engine cannot tell that the step has become obsolete. It would repeat a replacement, and wait in vain
 // for a finalization whose upgrade was rolled back.
 func (s Step) isNeverSkipped() bool {
-	return s.Payload.Replaces && s.StopsOnPause() || s.Payload.Asked && s.effects()&effectFinalizes != 0
+	return s.Payload.Replaces && s.StopsOnPause() || s.Payload.IsRequested && s.effects()&effectFinalizes != 0
 }
 
-func (s Step) keepsQuorum() bool { return s.Exposure != nil && s.Exposure.HasQuorum() }
+func (s Step) keepsQuorum() bool { return s.FaultTolerance != nil && s.FaultTolerance.HasQuorum() }
 
 func (p *Plan) defers(s Step) bool {
 	return slices.ContainsFunc(p.Held, func(h DeferredStep) bool { return h.Step == s.ID })
@@ -146,8 +146,8 @@ func (p *Plan) describeOtherConfirmations(fresh *Plan) (out []string) {
 			out = append(out, "scale-in protection now applies to "+cluster)
 		}
 	}
-	for _, l := range fresh.Leavers {
-		if slices.ContainsFunc(p.Leavers, func(was RemovedClusterView) bool { return was.Name == l.Name && was.Untouched != "" }) &&
+	for _, l := range fresh.RemovedClusters {
+		if slices.ContainsFunc(p.RemovedClusters, func(was RemovedClusterView) bool { return was.Name == l.Name && was.Untouched != "" }) &&
 			l.Untouched == "" {
 			out = append(out, "cluster "+l.Name+" is reachable again")
 		}

@@ -17,7 +17,7 @@ const codePaused = "paused"
 func (ps *planState) stateKeysResult() evidence.Result {
 	states := ps.reachableStates()
 	for _, state := range states {
-		for _, key := range state.Record.Damaged {
+		for _, key := range state.Stored.Damaged {
 			if !regions.AreIntactCopiesDecisive(states, key) {
 				return evidence.Result{Status: evidence.Failed, Cause: fmt.Sprintf("key %s of ConfigMap %s is not valid JSON in %s", key,
 					regions.StateConfigMapName(ps.Topology.Metadata.Name), state.Cluster)}
@@ -49,6 +49,6 @@ func refuseWhilePaused(ps *planState, b *planBuilder, steps []Step) {
 func (ps *planState) mayBeEvacuated() bool {
 	return len(ps.Returns) == 0 && !regions.AreIntactCopiesDecisive(ps.reachableStates(), "evacuations.json") &&
 		slices.ContainsFunc(ps.allPools(), func(p *pool) bool {
-			return p.live != nil && p.liveReplicas() == 0 && slices.Contains(p.cluster.state.Record.Damaged, "evacuations.json")
+			return p.live != nil && p.liveReplicas() == 0 && slices.Contains(p.cluster.state.Stored.Damaged, "evacuations.json")
 		})
 }

@@ -115,7 +115,7 @@ func (c StepCheck) Evaluate(in Input) CheckResult {
 
 // planState returns the state at this point of the run: the overlays are applied, and the plan decides which regions are skipped.
 func (c StepCheck) planState(in Input) *planState {
-	in.Without, in.CheckManifests = c.Plan.Without, true
+	in.ExcludedRegions, in.CheckManifests = c.Plan.ExcludedRegions, true
 	for _, region := range in.Topology.Spec.Regions {
 		if !slices.Contains(c.Plan.EvacuatedRegions(), region.Name) {
 			in.Returns = append(slices.Clip(in.Returns), region.Name)
@@ -127,7 +127,7 @@ func (c StepCheck) planState(in Input) *planState {
 	ps := newPlanState(in)
 	ps.running = &c
 	for _, p := range ps.everyPool() {
-		if p.live != nil && !c.Step.Traits().AsTheyWere && !c.Step.Traits().Calm {
+		if p.live != nil && !c.Step.Traits().KeepsTemplate && !c.Step.Traits().IsPlannedOutage {
 			p.template = NewestTemplate(*p.live)
 		}
 	}
@@ -139,7 +139,7 @@ func (c StepCheck) liveMembers(ps *planState) regions.Membership {
 	members := regions.ObservedMembership(ps.fullTopology, ps.clusterStates, regions.SurplusCountsAsMember)
 	for _, state := range ps.clusterStates {
 		for _, pod := range state.MemberPods() {
-			if pod.Loose == nil && !slices.Contains(ExpectedReplicas(state), pod.ID) {
+			if pod.Orphaned == nil && !slices.Contains(ExpectedReplicas(state), pod.ID) {
 				members.Down[pod.ID] = true
 			}
 		}
@@ -160,18 +160,18 @@ func (c StepCheck) liveMembers(ps *planState) regions.Membership {
 func (c StepCheck) isForceRemoved(ps *planState, cluster string) bool {
 	remaining := c.Plan.Steps[max(0, slices.IndexFunc(c.Plan.Steps, func(s Step) bool { return s.ID == c.Step.ID })):]
 	return regions.IsClusterBeingRemoved(ps.fullTopology, cluster) && !slices.ContainsFunc(remaining, func(s Step) bool {
-		return slices.Contains(s.Payload.Leavers, cluster) || slices.Contains(ClustersOfReplicas(s.Payload.Targets), cluster)
+		return slices.Contains(s.Payload.RemovedClusters, cluster) || slices.Contains(ClustersOfReplicas(s.Payload.Targets), cluster)
 	})
 }
 
 // liveReplicationRules returns the rules that the database has just reported, and those of the plan for what was not queried again.
 func (c StepCheck) liveReplicationRules(ps *planState) []regions.ReplicationRule {
-	in, planned := ps.Input, c.Plan.Promise.Replication
+	in, planned := ps.Input, c.Plan.Goal.Replication
 	if !in.Evidence.IsKnown(evidence.Replication) {
 		in.Replication = regions.RulesAfterRebalancing(planned)
 	}
-	if at := slices.IndexFunc(planned, func(r regions.ReplicationRule) bool { return r.Placing != nil }); at >= 0 && in.Placing == nil {
-		in.Placing = planned[at].Placing
+	if at := slices.IndexFunc(planned, func(r regions.ReplicationRule) bool { return r.Placement != nil }); at >= 0 && in.Placement == nil {
+		in.Placement = planned[at].Placement
 	}
 	return regions.DistinctRules(EffectiveReplicationRules(in))
 }

@@ -118,7 +118,7 @@ func safetyChecks() []safetyCheck {
 				{isApplyOfTopology, "an apply issues the certificates first"},
 				{isRecovery, "a restore or recovery issues the certificates first"},
 				{func(_ *Plan, s Step) bool { return !s.Disruptive() && !s.Payload.Replaces }, "the step only starts a missing pod"},
-				{func(_ *Plan, s Step) bool { return s.Traits().Calm && s.Payload.Fault == "" }, "an evacuation starts no pod"},
+				{func(_ *Plan, s Step) bool { return s.Traits().IsPlannedOutage && s.Payload.Fault == "" }, "an evacuation starts no pod"},
 			},
 		},
 		{name: "network", effects: effectAppliesTopology, precondition: true, evaluate: ignoringSteps(checkNetwork)},
@@ -156,8 +156,8 @@ func safetyChecks() []safetyCheck {
 			name: checkLostNode, effects: effectTakesDown | effectStartsPods | effectRemovesMember | effectAwaitsReplicas, beforeStep: true,
 			evaluate: refuseLostNodes, exemptions: []exemption{
 				{func(p *Plan, _ Step) bool { return isRequest[evictionRequest](p) }, "an eviction waits for no pod"},
-				{func(_ *Plan, s Step) bool { return s.Traits().Calm }, "a region may be evacuated because it has lost nodes"},
-				{func(p *Plan, s Step) bool { return isFailback(p, s) || s.Traits().BringsBack }, "it only brings replicas back"},
+				{func(_ *Plan, s Step) bool { return s.Traits().IsPlannedOutage }, "a region may be evacuated because it has lost nodes"},
+				{func(p *Plan, s Step) bool { return isFailback(p, s) || s.Traits().RestoresReplicas }, "it only brings replicas back"},
 			},
 		},
 		{
@@ -245,7 +245,7 @@ func safetyChecks() []safetyCheck {
 		{
 			name: checkArchiveGap, effects: effectMovesLeader, beforeStep: true, evidence: archiveGapEvidence, evaluate: refuseArchiveGap,
 			exemptions: []exemption{{
-				func(p *Plan, s Step) bool { return s.Payload.Asked || isRecovery(p, s) },
+				func(p *Plan, s Step) bool { return s.Payload.IsRequested || isRecovery(p, s) },
 				"the plan warns, because a switchover may be what repairs archiving, and a recovery ends with a backup",
 			}},
 		},
@@ -325,14 +325,14 @@ func isFailback(p *Plan, _ Step) bool             { return isRequest[failbackReq
 func isFinalize(p *Plan, _ Step) bool             { return isRequest[finalizeRequest](p) }
 func isReplace(p *Plan, s Step) bool              { return s.Payload.Replaces || isRequest[replaceRequest](p) }
 func acceptsOutage(_ *Plan, s Step) bool          { return s.Payload.AcceptsOutage }
-func removesLostMembers(_ *Plan, s Step) bool     { return len(s.Payload.Leavers) > 0 }
+func removesLostMembers(_ *Plan, s Step) bool     { return len(s.Payload.RemovedClusters) > 0 }
 func removesReplica(_ *Plan, s Step) bool         { return s.Traits().Removes || s.Traits().PreparesRemoval }
 func stopsRemovedMember(_ *Plan, s Step) bool     { return s.Traits().Removes }
 func keepsStatefulSetSize(_ *Plan, s Step) bool   { return s.Traits().Replicas != EffectStops }
 
 func deletesData(p *Plan, _ Step) bool { return p.HasStep(func(t Traits) bool { return t.Erases }) }
 
-func isApplyOfTopology(p *Plan, s Step) bool { return isApply(p, s) && !s.Payload.LoseDisk }
+func isApplyOfTopology(p *Plan, s Step) bool { return isApply(p, s) && !s.Payload.DiscardVolume }
 
 func endsAtOnce(_ *Plan, s Step) bool {
 	return s.Payload.Fault != "" && !Drill{Fault: s.Payload.Fault}.KeepsReplicasDown()

@@ -126,7 +126,7 @@ func deferUnknownSteps(ps *planState, b *planBuilder, checks []checkedSteps) {
 // holdBackUnknownSteps leaves the decision to the engine if the plan restores service, because the failure may be a symptom of the outage.
 func (c checkedSteps) holdBackUnknownSteps(ps *planState, b *planBuilder, repairs map[string]bool) {
 	isRepeated := c.name != checkStateKeys && c.name != checkQuota // before the step, or by replanning
-	if c.name == checkStateKeys && ps.mayBeEvacuated() && b.plan.Promise.Now.HasQuorum() {
+	if c.name == checkStateKeys && ps.mayBeEvacuated() && b.plan.Goal.Now.HasQuorum() {
 		repairs = nil
 	}
 	for _, s := range c.steps {
@@ -225,7 +225,7 @@ func (b *planBuilder) removeHeldSteps(ps *planState) {
 			continue
 		}
 		b.heldBack[s.ID] = why
-		if why.Step, why.Cluster, why.Summary = s.ID, s.Cluster, s.Summary; !s.Traits().Serves {
+		if why.Step, why.Cluster, why.Summary = s.ID, s.Cluster, s.Summary; !s.Traits().IsAuxiliary {
 			b.plan.Held = append(b.plan.Held, why)
 		}
 	}

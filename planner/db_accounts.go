@@ -41,7 +41,7 @@ func reconcileAccounts(ps *planState, b *planBuilder) {
 		addTrustStep(b, "last", "it has the CAs that the replicas now trust")
 	}
 	switch result := ps.Evidence[evidence.Accounts]; {
-	case !ps.appliesDatabaseSettings, ps.GoesBack: // a rollback must not restore a password or an owner
+	case !ps.appliesDatabaseSettings, ps.IsRollback: // a rollback must not restore a password or an owner
 	case !ps.stage.IsInstalled():
 		step := accountsStep("for "+ps.describeRoles()+"; the Secrets are the same in all clusters", true)
 		step.Payload.KeepsExisting = ps.restoreSource != nil
@@ -164,7 +164,7 @@ func addTrustStep(b *planBuilder, id, why string) {
 
 func accountsSettingChanges(ps *planState, p Payload) []SettingChange {
 	changes := ps.Accounts.Changes
-	if (accounts.Rotation{Role: p.Role, Again: p.Asked}).Generates(ps.Accounts) {
+	if (accounts.Rotation{Role: p.Role, Again: p.IsRequested}).Generates(ps.Accounts) {
 		rotation := accounts.RotationChange(p.Role)
 		changes = append(lists.Filter(changes, func(c dbconfig.Change) bool { return c.Name != rotation.Name }), rotation)
 	}
@@ -224,7 +224,7 @@ func (r PasswordRotation) addSteps(ps *planState, b *planBuilder) {
 	step := Step{
 		ID: accountsStepID, Kind: KindHook, Summary: "Give role " + role + " a new password",
 		Why:     "open connections stay, but new ones need the updated Secret",
-		Payload: Payload{Hook: HookAccounts, Role: r.Role, Asked: r.Again},
+		Payload: Payload{Hook: HookAccounts, Role: r.Role, IsRequested: r.Again},
 	}
 	if !accounts.Rotation(r).Generates(ps.Accounts) {
 		step.Summary, step.Why = "Finish the password rotation of role "+role, describeOutdatedSecrets(ps.Accounts)

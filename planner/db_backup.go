@@ -12,13 +12,13 @@ import (
 
 // Backup describes the database's latest backup.
 type Backup struct {
-	Asked   bool      // rollout.requireBackup is set, and the database or rollout.backupCommand was queried
-	Ended   time.Time // when it finished; zero if there is none or it is unknown
-	Problem string    // why it is unknown
-	Waived  bool      // the run is a rollback, which needs no backup
+	WasQueried bool      // rollout.requireBackup is set, and the database or rollout.backupCommand was queried
+	Finished   time.Time // when it finished; zero if there is none or it is unknown
+	Problem    string    // why it is unknown
+	Waived     bool      // the run is a rollback, which needs no backup
 	// These fields are set if planning skipped the check, so that the run has to make it.
-	Unasked   []string // rollout.backupCommand, if it was not run
-	Forbidden bool     // no permission to query the database
+	SkippedCommand []string // rollout.backupCommand, if it was not run
+	Forbidden      bool     // no permission to query the database
 }
 
 // NeedsBackup reports whether rollout.requireBackup applies to the plan's updates.
@@ -33,7 +33,7 @@ func refuseWithoutBackup(ps *planState, b *planBuilder, steps []Step) {
 	if maxAge == 0 || ps.Backup.Waived || ps.Backup.Problem != "" && slices.Contains(ps.AssumeSafe, checkBackup) {
 		return
 	}
-	if !ps.Backup.Asked {
+	if !ps.Backup.WasQueried {
 		noteBackupNotChecked(ps.Backup, b)
 		return
 	}
@@ -60,7 +60,7 @@ func refuseWithoutBackup(ps *planState, b *planBuilder, steps []Step) {
 // describeMissingBackup returns an empty message if the latest backup is at most maxAge old.
 func describeMissingBackup(ps *planState, maxAge time.Duration) (message, hint string) {
 	hint = backupHint(ps.Input) + ", then re-run the command"
-	switch ended := ps.Backup.Ended; {
+	switch ended := ps.Backup.Finished; {
 	case ps.Backup.Problem != "":
 		message = "cannot determine the time of the latest backup: " + ps.Backup.Problem
 		hint = "check that the database can be queried, or set rollout.backupCommand to a command that prints the time of the latest " +
@@ -97,16 +97,16 @@ func backupHint(in Input) string {
 // names.
 func noteBackupNotChecked(backup Backup, b *planBuilder) {
 	switch {
-	case len(backup.Unasked) > 0:
-		words := make([]string, len(backup.Unasked))
-		for i, word := range backup.Unasked {
+	case len(backup.SkippedCommand) > 0:
+		words := make([]string, len(backup.SkippedCommand))
+		for i, word := range backup.SkippedCommand {
 			words[i] = ShellQuote(formatValue(word))
 		}
-		b.plan.Unasked = append(b.plan.Unasked, "rollout.backupCommand")
+		b.plan.SkippedFields = append(b.plan.SkippedFields, "rollout.backupCommand")
 		b.addNote("the latest backup was not checked, because planning does not execute commands from the topology file. Before making " +
 			"changes, the run executes rollout.backupCommand: " + strings.Join(words, " ") + ". To check now, pass --run-backup-command")
 	case backup.Forbidden:
-		b.plan.Unasked = append(b.plan.Unasked, "rollout.requireBackup")
+		b.plan.SkippedFields = append(b.plan.SkippedFields, "rollout.requireBackup")
 		b.addNote("the latest backup was not checked: no permission to exec into the database pods. The run checks it before making " +
 			"changes (rollout.requireBackup)")
 	}

@@ -21,17 +21,17 @@ func TestRequireBackup(t *testing.T) {
 	}{
 		"not queried": {},
 		"query pending": {
-			backup:    planner.Backup{Unasked: []string{"./last-backup"}},
+			backup:    planner.Backup{SkippedCommand: []string{"./last-backup"}},
 			unchecked: []string{"rollout.backupCommand"},
 		},
 		"query forbidden":          {backup: planner.Backup{Forbidden: true}, unchecked: []string{"rollout.requireBackup"}},
-		"query pending, no change": {backup: planner.Backup{Unasked: []string{"./last-backup"}}, unchanged: true},
-		"no backup":                {backup: planner.Backup{Asked: true}, refused: true},
-		"query failed":             {backup: planner.Backup{Asked: true, Ended: now, Problem: "exit status 1"}, refused: true},
-		"too old":                  {backup: planner.Backup{Asked: true, Ended: now.Add(-25 * time.Hour)}, refused: true},
-		"fresh":                    {backup: planner.Backup{Asked: true, Ended: now.Add(-23 * time.Hour)}},
-		"a rollback":               {backup: planner.Backup{Asked: true, Waived: true}},
-		"no change":                {backup: planner.Backup{Asked: true}, unchanged: true},
+		"query pending, no change": {backup: planner.Backup{SkippedCommand: []string{"./last-backup"}}, unchanged: true},
+		"no backup":                {backup: planner.Backup{WasQueried: true}, refused: true},
+		"query failed":             {backup: planner.Backup{WasQueried: true, Finished: now, Problem: "exit status 1"}, refused: true},
+		"too old":                  {backup: planner.Backup{WasQueried: true, Finished: now.Add(-25 * time.Hour)}, refused: true},
+		"fresh":                    {backup: planner.Backup{WasQueried: true, Finished: now.Add(-23 * time.Hour)}},
+		"a rollback":               {backup: planner.Backup{WasQueried: true, Waived: true}},
+		"no change":                {backup: planner.Backup{WasQueried: true}, unchanged: true},
 	} {
 		w := installedDeployment(t, mustParseTopology(t, "etcd", threeMemberLayout, etcdSurviveRegionGoal))
 		w.topology.Spec.Rollout.RequireBackup = "24h"
@@ -41,8 +41,9 @@ func TestRequireBackup(t *testing.T) {
 		in := w.buildInput()
 		in.Now, in.Backup = now, test.backup
 		plan := planner.Build(in)
-		if got := slices.Contains(refusalCodes(plan), "no-backup"); got != test.refused || !slices.Equal(plan.Unasked, test.unchecked) {
-			t.Errorf("%s: refused: %t; not queried: %q", name, got, plan.Unasked)
+		if got := slices.Contains(refusalCodes(plan), "no-backup"); got != test.refused ||
+			!slices.Equal(plan.SkippedFields, test.unchecked) {
+			t.Errorf("%s: refused: %t; not queried: %q", name, got, plan.SkippedFields)
 		}
 		for _, r := range plan.Refusals {
 			if r.Code == "no-backup" && strings.Contains(r.Hint, "`quorate backup create") == (test.backup.Problem != "") {

@@ -26,7 +26,7 @@ func capacityEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {
 // refuseOverload refuses if the remaining replicas could not take over the load and, eventually, the data of those that are stopped or
 // removed. It skips a removal that an earlier run started, and one that follows a scale-up, whose capacity cannot be measured yet.
 func refuseOverload(ps *planState, b *planBuilder, steps []Step) {
-	if at := slices.IndexFunc(steps, func(s Step) bool { return s.Traits().Calm }); at >= 0 {
+	if at := slices.IndexFunc(steps, func(s Step) bool { return s.Traits().IsPlannedOutage }); at >= 0 {
 		refuseInsufficientHeadroom(ps, b, b.membersAt(steps[at]).Layout, steps[at].Disrupts, headroomLabels{
 			"the other regions", "the replicas in the other regions", "accept an outage by re-running the command with " +
 				"--expect-unavailable",
@@ -48,16 +48,17 @@ func refuseOverload(ps *planState, b *planBuilder, steps []Step) {
 type headroomLabels struct{ place, replicas, alternative string }
 
 func refuseInsufficientHeadroom(ps *planState, b *planBuilder, layout regions.Layout, removed []regions.ReplicaID, labels headroomLabels) {
-	if ps.Room.Problem != "" {
+	if ps.Headroom.Problem != "" {
 		if ps.Evidence == nil { // otherwise the check is reported as unknown
-			b.addNote("cannot determine whether " + labels.place + " have enough capacity for the data and the load: " + ps.Room.Problem)
+			b.addNote("cannot determine whether " + labels.place + " have enough capacity for the data and the load: " +
+				ps.Headroom.Problem)
 		}
 		return
 	}
 	hosts := lists.Map(removed, ps.currentHostname)
 	voters := lists.Filter(removed, func(id regions.ReplicaID) bool { return ps.Topology.IsVotingPool(id.Pool) })
-	ps.Room.refuseInsufficientStorage(b, layout, hosts, len(voters), labels)
-	ps.Room.refuseInsufficientCPU(b, hosts, ps.Profile.Hooks.DiskUsage, labels)
+	ps.Headroom.refuseInsufficientStorage(b, layout, hosts, len(voters), labels)
+	ps.Headroom.refuseInsufficientCPU(b, hosts, ps.Profile.Hooks.DiskUsage, labels)
 }
 
 func (r Headroom) refuseInsufficientStorage(b *planBuilder, layout regions.Layout, removed []string, removedVoters int,

@@ -14,13 +14,13 @@ func addHealthCheck(ps *planState, b *planBuilder, after string) {
 	interval := ps.healthCheckInterval()
 	b.chainStep(Step{
 		ID: id, Kind: KindHealthCheck, Summary: "Check database health in all clusters",
-		Why: "must pass twice, " + interval + " apart", Exposure: b.toleranceBetweenDisruptions(),
+		Why: "must pass twice, " + interval + " apart", FaultTolerance: b.toleranceBetweenDisruptions(),
 		Payload: Payload{Duration: interval},
 	})
 }
 
 func (ps *planState) healthCheckInterval() string {
-	if own := ps.Topology.Spec.Rollout.GateInterval; own != "" {
+	if own := ps.Topology.Spec.Rollout.HealthCheckInterval; own != "" {
 		return own
 	}
 	return ps.Profile.Hooks.HealthCheck.Interval
@@ -36,7 +36,7 @@ func addSoak(b *planBuilder, after string, duration time.Duration) {
 		return
 	}
 	b.chainStep(Step{
-		ID: after + "/soak", Kind: KindSoak, Summary: "Soak for " + duration.String(), Exposure: b.toleranceBetweenDisruptions(),
+		ID: after + "/soak", Kind: KindSoak, Summary: "Soak for " + duration.String(), FaultTolerance: b.toleranceBetweenDisruptions(),
 		Payload: Payload{Duration: duration.String()},
 	})
 }

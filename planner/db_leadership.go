@@ -76,7 +76,7 @@ func (r Switchover) addStep(ps *planState, b *planBuilder) {
 		b.chainStep(Step{
 			ID: "switchover", Kind: KindSwitchover, Cluster: choice.Target.Cluster, Region: region,
 			Summary: "Transfer leadership to " + choice.Target.String(), Why: why,
-			Payload: Payload{Asked: true, Targets: []regions.ReplicaID{choice.Target}},
+			Payload: Payload{IsRequested: true, Targets: []regions.ReplicaID{choice.Target}},
 		})
 		if preferred := ps.Topology.Spec.PreferredLeaderRegions; len(preferred) > 0 && preferred[0] != region {
 			b.addNote("the next run that starts or restarts replicas moves the leader to " + preferred[0] + ". To keep it in " + region +
@@ -122,7 +122,7 @@ func (ps *planState) notesLeaderDeviation() bool {
 	profile := ps.Topology.ProfileSource
 	return ps.stage.IsInstalled() && len(ps.Topology.Spec.PreferredLeaderRegions) > 0 &&
 		!slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
-			return profile != nil && !s.Record.Profile.Approves(profile)
+			return profile != nil && !s.Stored.Profile.Approves(profile)
 		})
 }
 
@@ -161,7 +161,7 @@ func planPreferredLeader(ps *planState, b *planBuilder) {
 		b.insertBarrier(len(p.Steps), Step{
 			ID: "leader/record", Kind: KindHook, Summary: "Record the preferred leader regions",
 			Why:     "lets later plans detect a change of spec.preferredLeaderRegions",
-			Payload: Payload{Hook: HookLeaderRegions, Asked: changed},
+			Payload: Payload{Hook: HookLeaderRegions, IsRequested: changed},
 		})
 	}
 }
@@ -174,7 +174,7 @@ func (ps *planState) compareLeaderRegions(p *Plan) (changed, outdated bool) {
 	}
 	available := lists.Filter(ps.clusters, func(s *targetCluster) bool { return !s.isUnavailable() && !s.beingRemoved })
 	differing := len(lists.Filter(available, func(s *targetCluster) bool {
-		return !slices.Equal([]string(s.state.Record.LeaderRegions), ps.Topology.Spec.PreferredLeaderRegions)
+		return !slices.Equal([]string(s.state.Stored.LeaderRegions), ps.Topology.Spec.PreferredLeaderRegions)
 	}))
 	return 2*differing > len(available), differing > 0
 }
@@ -183,7 +183,7 @@ func (ps *planState) compareLeaderRegions(p *Plan) (changed, outdated bool) {
 func (ps *planState) startsReplicas(p *Plan) bool {
 	resumes := (ps.unverifiedRun() != "" || p.Recovery != nil) && !isRequest[Evacuation](p)
 	return p.HasStep(func(t Traits) bool {
-		return t.Replicas == EffectAdds || t.Replicas == EffectRestarts || t.BringsBack || resumes && t.Replicas == EffectChecks
+		return t.Replicas == EffectAdds || t.Replicas == EffectRestarts || t.RestoresReplicas || resumes && t.Replicas == EffectChecks
 	})
 }
 

@@ -31,7 +31,7 @@ func PossibleQuorumReason(p profiles.Profile, unreachable []string, running []re
 		switch {
 		case at < 0:
 			reasons = append(reasons, id.String()+" is running and was not queried")
-		case statuses[at].Serves:
+		case statuses[at].HasQuorumRead:
 			return id.String() + " reports that the database has quorum"
 		case statuses[at].Problem != "":
 			reasons = append(reasons, fmt.Sprintf("%s is running but did not respond (%s)", id, statuses[at].Problem))

@@ -62,8 +62,8 @@ func (ps *planState) currentQuota(p *pool, ordinal int) int64 {
 		return quota
 	}
 	host := ps.currentHostname(p.replicaID(ordinal))
-	if at := slices.IndexFunc(ps.Space, func(m dboutput.QuotaUsage) bool { return m.Host == host && m.Quota > 0 }); at >= 0 {
-		return ps.Space[at].Quota
+	if at := slices.IndexFunc(ps.QuotaUsage, func(m dboutput.QuotaUsage) bool { return m.Host == host && m.Quota > 0 }); at >= 0 {
+		return ps.QuotaUsage[at].Quota
 	}
 	return regions.QuantityBytes(ps.Profile.Topology.DataQuota.Default)
 }
@@ -73,7 +73,7 @@ func (ps *planState) raisesQuota() bool {
 }
 
 func (ps *planState) hasQuotaAlarm() bool {
-	return slices.ContainsFunc(ps.Space, func(m dboutput.QuotaUsage) bool { return m.Alarm })
+	return slices.ContainsFunc(ps.QuotaUsage, func(m dboutput.QuotaUsage) bool { return m.Alarm })
 }
 
 // overQuotaMember is a member that has too little free space under the quota that it has after the plan.
@@ -102,7 +102,7 @@ func (ps *planState) overQuotaMembers() []overQuotaMember {
 		}
 	}
 	var out []overQuotaMember
-	for _, m := range WithConfiguredQuotas(ps.Topology, ps.Profile, ps.Space, ps.clusterStates...) {
+	for _, m := range WithConfiguredQuotas(ps.Topology, ps.Profile, ps.QuotaUsage, ps.clusterStates...) {
 		if planned[m.Host] > 0 {
 			m.Quota = planned[m.Host]
 		}
@@ -124,7 +124,7 @@ func checkDataQuota(ps *planState, b *planBuilder) {
 	switch {
 	case at >= 0 && (lowers || len(changes) > 0 && ps.hasQuotaAlarm()):
 		hint := "increase " + cfg.Advice.Field + ", or first free space with the commands that `quorate status` prints"
-		if ps.GoesBack {
+		if ps.IsRollback {
 			hint = "revert your topology changes, except for " + cfg.Advice.Field + ". Then run `quorate apply`"
 		}
 		b.addRefusal(Refusal{
@@ -132,7 +132,7 @@ func checkDataQuota(ps *planState, b *planBuilder) {
 				OverQuotaMessage(overQuota[at].QuotaUsage),
 			Hint: hint,
 		})
-	case lowers && len(ps.Space) == 0 && ps.Evidence == nil: // otherwise the check is reported as unknown
+	case lowers && len(ps.QuotaUsage) == 0 && ps.Evidence == nil: // otherwise the check is reported as unknown
 		b.addNote("this plan lowers the data quota, and quorate could not read the members' data sizes. If any member exceeds the new " +
 			"quota, the database rejects all writes")
 	case ps.hasQuotaAlarm() && len(overQuota) > 0 && len(changes) == 0:
@@ -143,7 +143,7 @@ func checkDataQuota(ps *planState, b *planBuilder) {
 // disarmQuotaAlarmBeforeUpdate clears the alarm if the database already has free space, because the user freed some or an interrupted run
 // raised the quota. If the data sizes are unknown, an unfinished run is reason enough to add the step.
 func disarmQuotaAlarmBeforeUpdate(ps *planState, b *planBuilder) {
-	unknown := len(ps.Space) == 0 && ps.setsQuota() && ps.unverifiedRun() != ""
+	unknown := len(ps.QuotaUsage) == 0 && ps.setsQuota() && ps.unverifiedRun() != ""
 	if ps.Profile.Hooks.Quota != nil && (unknown || ps.hasQuotaAlarm() && len(ps.overQuotaMembers()) == 0) && !ps.raisesQuota() {
 		disarmQuotaAlarm(ps, b, "only if every member is below its data quota")
 	}

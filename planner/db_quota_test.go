@@ -49,7 +49,7 @@ func newQuotaChangeInput(t *testing.T, quota, size string, alarm bool) planner.I
 			moveQuotaFromImageTagToFlag(revision.Template)
 		}
 		if id := (regions.ReplicaID{Cluster: o.Cluster, Pool: "bank"}); size != "" {
-			in.Space = append(in.Space, dboutput.QuotaUsage{
+			in.QuotaUsage = append(in.QuotaUsage, dboutput.QuotaUsage{
 				Host: planner.Hostname(in.Topology, id), Size: regions.QuantityBytes(size), Quota: 1 << 30, Alarm: alarm,
 			})
 		}
@@ -94,7 +94,7 @@ func TestDataQuotaChanges(t *testing.T) {
 				assert.Equal(t, s.Payload.MayBeFull, i <= at, s.ID)
 				assert.Assert(t, at < 0 || i < at || !s.Disruptive(), s.ID)
 			}
-			assert.Assert(t, at < 0 || plan.Steps[at+1].Traits().Gate)
+			assert.Assert(t, at < 0 || plan.Steps[at+1].Traits().IsHealthCheck)
 		})
 	}
 }

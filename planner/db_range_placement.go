@@ -51,7 +51,7 @@ func EffectiveReplicationRules(in Input) []regions.ReplicationRule {
 	if !hasUnplacedRanges(in) {
 		return in.Replication
 	}
-	rule := in.Placing.AsReplicationRule(defaultVoters(in))
+	rule := in.Placement.AsReplicationRule(defaultVoters(in))
 	rule.OneRegion = regions.HasRegionExpansion(in.Topology)
 	return append(slices.Clone(in.Replication), rule)
 }
@@ -67,7 +67,7 @@ func defaultVoters(in Input) int {
 // hasUnplacedRanges reports whether ranges depend on one region. During an expansion that is assumed if the query failed. Otherwise the
 // failure makes the checks that need the placement unknown.
 func hasUnplacedRanges(in Input) bool {
-	return in.Placing != nil && !in.Placing.Done() && (!in.Placing.Unknown || regions.HasRegionExpansion(in.Topology))
+	return in.Placement != nil && !in.Placement.Done() && (!in.Placement.Unknown || regions.HasRegionExpansion(in.Topology))
 }
 
 // mustAwaitPlacement reports whether an apply waits for rebalancing. Without an expansion, only restarts that must tolerate the loss of a
@@ -127,7 +127,7 @@ func noteUnplaceableData(ps *planState, b *planBuilder) {
 				"database setting", texts.SafeValue(rule.Of), texts.Count(rule.Voters, "voter"), want))
 		}
 	}
-	if ps.Placing == nil && PlacementQuery(ps.Input) != nil {
+	if ps.Placement == nil && PlacementQuery(ps.Input) != nil {
 		b.addNote("data placement across regions was not checked; see `quorate status`")
 	}
 }
@@ -136,7 +136,7 @@ func noteUnplaceableData(ps *planState, b *planBuilder) {
 // tolerate the loss of a region.
 func awaitPlacementBeforeUpdate(ps *planState, b *planBuilder) {
 	if ps.mustAwaitPlacement() && !ps.hasExpansionStepsLeft() && addPlacementStep(ps, b) {
-		b.plan.Promise.Replication = b.members.Layout.Replication
+		b.plan.Goal.Replication = b.members.Layout.Replication
 	}
 }
 
@@ -163,7 +163,7 @@ func addPlacementStep(ps *planState, b *planBuilder) bool {
 	}
 	why := "until the data is replicated, the database does not tolerate the loss of a region"
 	if hasUnplacedRanges(ps.Input) {
-		why += "; the database currently has " + ps.Placing.String()
+		why += "; the database currently has " + ps.Placement.String()
 	}
 	b.chainStep(Step{
 		ID: "placement", Kind: KindHook, Summary: "Wait for all ranges to be replicated across regions", Why: why,

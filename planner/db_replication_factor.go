@@ -87,7 +87,7 @@ func raiseReplicationFactor(ps *planState, b *planBuilder) {
 // raised late counts only for the next plan, because a run applies the same rules to all its steps.
 func assumeRaisedReplication(ps *planState, b *planBuilder) {
 	b.members.Layout.Replication = ps.raisedReplicationRules()
-	b.plan.Promise.Replication = b.members.Layout.Replication
+	b.plan.Goal.Replication = b.members.Layout.Replication
 	b.lowerGoalToAchievable(ps)
 }
 

@@ -37,7 +37,7 @@ func TestReplicationFactorIsRaisedBeforeUpdate(t *testing.T) {
 			t.Fatalf("%s precedes the replication factor change\n%s", s.ID, formatPlan(p))
 		}
 	}
-	assert.Equal(t, p.Promise.Replication[0].Voters, 5)
+	assert.Equal(t, p.Goal.Replication[0].Voters, 5)
 	enough := buildWithReplicationRules(w, regions.ReplicationRule{Of: "RANGE default", Voters: 7})
 	for _, s := range enough.Steps {
 		assert.Assert(t, s.Payload.Hook != planner.HookReplication, "a replication factor of seven was changed")
@@ -52,7 +52,7 @@ func TestReplicationRaisedAfterScaleUpIsNotAssumed(t *testing.T) {
 	p := buildWithReplicationRules(w, regions.ReplicationRule{Of: "RANGE default", Voters: 3})
 	assert.Assert(t, slices.ContainsFunc(p.Steps, func(s planner.Step) bool { return s.Payload.Hook == planner.HookReplication }),
 		formatPlan(p))
-	assert.Equal(t, p.Promise.Replication[0].Voters, 3)
+	assert.Equal(t, p.Goal.Replication[0].Voters, 3)
 }
 
 // User-defined replication rules are not changed, but count towards the survival goal.

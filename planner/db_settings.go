@@ -22,7 +22,7 @@ func configureUnsetSettings(ps *planState, b *planBuilder) {
 // configureInterruptedInstallation sets the settings if the run that installed the database may have stopped before it did.
 func configureInterruptedInstallation(ps *planState, b *planBuilder) {
 	isUnfinished := func(s regions.ClusterState) bool {
-		d := s.Record.Database
+		d := s.Stored.Database
 		return d.Unverified != "" && (d.Installed == "" || d.Unverified == d.IntentRun)
 	}
 	if slices.ContainsFunc(ps.clusterStates, isUnfinished) {

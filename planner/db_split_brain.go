@@ -63,7 +63,7 @@ func (p *Plan) refuseSplitBrain(a quorum.Assessment) {
 	p.Refusals = slices.DeleteFunc(p.Refusals, func(r Refusal) bool { return r.Code == codeBreaksGoal })
 	if !slices.ContainsFunc(p.Refusals, func(r Refusal) bool { return r.Code == codeSplitBrain }) {
 		refusal := Refusal{Code: codeSplitBrain, Check: checkSplitBrain, Message: a.DescribeSplitBrain(), Hint: a.SplitBrainHint()}
-		p.Refusals, p.Outlook = slices.Insert(p.Refusals, 0, refusal), nil
+		p.Refusals, p.Estimate = slices.Insert(p.Refusals, 0, refusal), nil
 	}
 }
 

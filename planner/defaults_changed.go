@@ -31,7 +31,7 @@ func (p *Plan) DefaultsDeferredBy() string {
 
 // pendingPodDefaults returns the defaults that the desired pod template has, and that a member or a live template lacks.
 func (ps *planState) pendingPodDefaults() []profiles.PodDefault {
-	if !ps.stage.IsInstalled() || ps.GoesBack || ps.restoring {
+	if !ps.stage.IsInstalled() || ps.IsRollback || ps.restoring {
 		return nil
 	}
 	return lists.Filter(ps.Topology.PodDefaults(), func(d profiles.PodDefault) bool { return ps.rollsOut(d.Marker) })
@@ -76,8 +76,8 @@ func (ps *planState) changesOnlyDefaults() bool {
 	}
 	current := RollbackDigest(ps.Topology, ps.Desired)
 	runs, _ := regions.NewStateQuorum(ps.Topology, ps.unavailableClusters()).RecordedRuns(ps.clusterStates, ps.Now)
-	at := slices.IndexFunc(runs, func(r regions.KnownRun) bool { return r.Sets != "" && r.Sets != current })
-	return at < 0 || slices.Contains(ps.EarlierDigests, runs[at].Sets)
+	at := slices.IndexFunc(runs, func(r regions.KnownRun) bool { return r.StatefulSetsDigest != "" && r.StatefulSetsDigest != current })
+	return at < 0 || slices.Contains(ps.EarlierDigests, runs[at].StatefulSetsDigest)
 }
 
 // deferRepairsForDefaults reports whether the plan leaves the members that are down as they are, because their update would only introduce
@@ -103,7 +103,7 @@ func (ps *planState) leavesDefaultsPending() bool {
 
 // listChangedDefaults shows each default that this plan introduces or defers.
 func listChangedDefaults(ps *planState, b *planBuilder) {
-	if !isApplyOfTopology(b.plan, Step{}) || ps.KeepsDefaults || ps.GoesBack || !ps.stage.IsInstalled() {
+	if !isApplyOfTopology(b.plan, Step{}) || ps.KeepsDefaults || ps.IsRollback || !ps.stage.IsInstalled() {
 		return
 	}
 	all := ps.changedPodDefaults(cmp.Or(ps.DefaultsDeferredBy, b.updatesDeferredBy))

@@ -122,13 +122,13 @@ func InstalledMembership(in Input) regions.InstalledValues {
 func InstalledValues(in Input, isDeferred bool) regions.InstalledValues {
 	values := in.installedPodValues(func(d profiles.PodDefault) bool {
 		live := in.countInLiveObjects("StatefulSet", d.Marker)
-		if in.GoesBack { // which also reverts an unfinished restart
+		if in.IsRollback { // which also reverts an unfinished restart
 			return live.without > 0 || live.with > 0 && in.countInMembers(d.Marker).without > 0
 		}
 		return live.isLackedByAll() && (in.KeepsDefaults || isDeferred)
 	})
 	for _, d := range objectDefaults(in.Topology) {
-		if (in.KeepsDefaults || in.GoesBack) && d.isOmitted {
+		if (in.KeepsDefaults || in.IsRollback) && d.isOmitted {
 			maps.Copy(values, in.installedObjectValues(d))
 		}
 	}
@@ -156,7 +156,7 @@ func LacksPodDefaults(in Input) bool {
 	isLacked := func(d profiles.PodDefault) bool {
 		return in.countInLiveObjects("StatefulSet", d.Marker).isLackedByAll()
 	}
-	return !in.GoesBack && !in.KeepsDefaults && !in.ExpectsSync && slices.ContainsFunc(in.Topology.PodDefaults(), isLacked)
+	return !in.IsRollback && !in.KeepsDefaults && !in.ExpectsSync && slices.ContainsFunc(in.Topology.PodDefaults(), isLacked)
 }
 
 // LacksDefaults reports whether a live object or a member lacks a default.
@@ -210,8 +210,8 @@ func (in Input) liveIssuerKinds() (kinds []string) {
 
 // refuseOmittedIssuerKind requires the kind unless quorate has installed the deployment with cert-manager already.
 func refuseOmittedIssuerKind(ps *planState, b *planBuilder) {
-	wasApplied := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Exists })
-	if !ps.Topology.Issuer().OmitsKind || !ps.CheckManifests || ps.GoesBack || wasApplied && len(ps.liveIssuerKinds()) > 0 {
+	wasApplied := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Stored.Exists })
+	if !ps.Topology.Issuer().OmitsKind || !ps.CheckManifests || ps.IsRollback || wasApplied && len(ps.liveIssuerKinds()) > 0 {
 		return
 	}
 	b.addRefusal(Refusal{

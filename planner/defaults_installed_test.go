@@ -32,7 +32,7 @@ dns: {zone: kv.example.com}, tls: {mode: cert-manager, issuer: ISSUER}, regions:
 			Ref: regions.ObjectRef{Kind: "Certificate", Name: "member"}, Live: certificate(kind),
 			After: certificate(topology.Issuer().Kind),
 		}}}
-		o.State.Cluster, o.State.Record.Exists = o.Cluster, true
+		o.State.Cluster, o.State.Stored.Exists = o.Cluster, true
 		in.Observed = append(in.Observed, o)
 	}
 	return in

@@ -112,7 +112,7 @@ func (b *planBuilder) stopAllReplicas(ps *planState) {
 		if len(replicas)+len(s.state.StatefulSets) == 0 {
 			summary = "Wait for StatefulSet deletion in " + s.name
 		}
-		for _, name := range s.state.Ending {
+		for _, name := range s.state.Terminating {
 			b.addNote(fmt.Sprintf("%s: StatefulSet %s is already being deleted, and quorate waits for the deletion to finish. If the "+
 				"deletion is stuck, check its finalizers: kubectl --context %s -n %s get statefulset %s -o yaml", s.name, name,
 				ShellQuote(s.spec.Context), s.spec.Namespace, name))
@@ -128,7 +128,7 @@ func (b *planBuilder) stopAllReplicas(ps *planState) {
 
 // workloadsToStop returns the cluster's StatefulSets, including terminating ones, and all running or requested replicas.
 func (s *targetCluster) workloadsToStop() (statefulSets []regions.ObjectRef, replicas []regions.ReplicaID) {
-	names := slices.Clone(s.state.Ending)
+	names := slices.Clone(s.state.Terminating)
 	for _, sts := range s.state.StatefulSets {
 		names = append(names, sts.Name)
 		for ordinal := range sts.Replicas {
@@ -154,8 +154,8 @@ func (b *planBuilder) deleteAllObjects(ps *planState) {
 	before := b.chainTail
 	var removed []string
 	for _, s := range ps.clusters {
-		noteUnownedInventory(b, s, s.state.Record.Inventory)
-		refs := slices.DeleteFunc(slices.Concat(s.ownedObjects(s.state.Record.Inventory), dnsServerAccessObjects(b.plan.Deployment, s)),
+		noteUnownedInventory(b, s, s.state.Stored.Inventory)
+		refs := slices.DeleteFunc(slices.Concat(s.ownedObjects(s.state.Stored.Inventory), dnsServerAccessObjects(b.plan.Deployment, s)),
 			mayHoldData)
 		slices.SortFunc(refs, regions.ObjectRef.Compare)
 		refs = slices.Compact(refs)
@@ -175,7 +175,7 @@ func (b *planBuilder) deleteAllObjects(ps *planState) {
 
 // dnsServerAccessObjects returns the in-cluster DNS server's credentials and RBAC objects, which are not part of the overlay.
 func dnsServerAccessObjects(deployment string, s *targetCluster) []regions.ObjectRef {
-	dnsServer := s.state.Authority
+	dnsServer := s.state.DNSServer
 	if dnsServer == nil {
 		return nil
 	}
@@ -211,8 +211,8 @@ func (b *planBuilder) deleteAllData(ps *planState) {
 		}
 		retained := b.deletableVolumes(s)
 		var volumes []VolumeToDelete
-		for _, pvc := range s.state.Claims {
-			if !slices.ContainsFunc(retained, func(k regions.RetainedVolume) bool { return k.Claim == pvc.Name && k.UID == pvc.UID }) {
+		for _, pvc := range s.state.PVCs {
+			if !slices.ContainsFunc(retained, func(k regions.RetainedVolume) bool { return k.PVC == pvc.Name && k.UID == pvc.UID }) {
 				add("PersistentVolumeClaim", s.spec.Namespace, pvc.Name)
 				volumes = append(volumes, ps.replicaVolume(s, pvc)...)
 			}
@@ -234,7 +234,7 @@ func (b *planBuilder) deleteAllData(ps *planState) {
 		if list := s.state.MemberList; list != nil && list.ResourceVersion != "" {
 			add("ConfigMap", s.spec.Namespace, regions.MemberListName(b.plan.Deployment))
 		}
-		if s.state.Record.Exists || len(retained)+len(volumes) > 0 { // deleting volumes creates a state ConfigMap
+		if s.state.Stored.Exists || len(retained)+len(volumes) > 0 { // deleting volumes creates a state ConfigMap
 			add("ConfigMap", s.spec.Namespace, regions.StateConfigMapName(b.plan.Deployment))
 		}
 		if len(refs) == 0 {
@@ -252,7 +252,7 @@ func (b *planBuilder) deleteAllData(ps *planState) {
 
 func (s *targetCluster) mayHaveCertificates() bool {
 	c := s.state.Certificates
-	return c != nil && (s.state.Record.Exists || c.Trusted != "" || len(c.Chains) > 0)
+	return c != nil && (s.state.Stored.Exists || c.Trusted != "" || len(c.Chains) > 0)
 }
 
 func (b *planBuilder) listAsDeleted(s *targetCluster, refs []regions.ObjectRef) {

@@ -38,7 +38,7 @@ func TestDestroyDeletesDNSCredentialsWithoutTokens(t *testing.T) {
 		"not installed":       {},
 	} {
 		in := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)).buildInput()
-		in.Observed[0].State.Authority = &tt.server
+		in.Observed[0].State.DNSServer = &tt.server
 		p := planner.BuildDestroy(in, true)
 		var kinds []string
 		for _, change := range p.Objects {

@@ -12,7 +12,7 @@ import (
 
 // deletableVolumes returns the retained PVs that `destroy --delete-data` deletes in a cluster, and notes those that it cannot delete.
 func (b *planBuilder) deletableVolumes(s *targetCluster) []regions.RetainedVolume {
-	if slices.Contains(s.state.NotLooked, regions.UnreadPVList) {
+	if slices.Contains(s.state.Forbidden, regions.UnreadPVList) {
 		b.addNote(s.name + ": no permission to list PersistentVolumes. quorate finds a retained PV that has no PVC only if the state " +
 			"ConfigMap lists that PV")
 	}
@@ -43,8 +43,8 @@ func (ps *planState) replicaVolume(s *targetCluster, pvc regions.PVCState) []Vol
 	}
 	id := regions.ReplicaID{Cluster: s.name, Pool: pool, Ordinal: ordinal}
 	return []VolumeToDelete{{
-		RetainedVolumeRef: regions.RetainedVolumeRef{Replica: id, Claim: pvc.Name, UID: pvc.UID, Volume: pvc.Volume},
-		Left:              true,
+		RetainedVolumeRef: regions.RetainedVolumeRef{Replica: id, PVC: pvc.Name, UID: pvc.UID, Volume: pvc.Volume},
+		HasReplicaName:    true,
 	}}
 }
 

@@ -23,10 +23,10 @@ func DNSCredentialsUpdates(t *regions.Topology, states []regions.ClusterState) [
 	var out []DNSCredentialsUpdate
 	for _, c := range t.OrderedClusters() {
 		receiver := findClusterState(states, c.Name)
-		if receiver == nil || slices.Contains(receiver.NotLooked, regions.UnreadDNSCredentials) {
+		if receiver == nil || slices.Contains(receiver.Forbidden, regions.UnreadDNSCredentials) {
 			continue
 		}
-		due := DNSCredentialsUpdate{Cluster: c.Name, Extra: obsoleteTokenClusters(receiver.Authority)}
+		due := DNSCredentialsUpdate{Cluster: c.Name, Extra: obsoleteTokenClusters(receiver.DNSServer)}
 		var reasons []string
 		for _, other := range t.OrderedClusters() {
 			peer := findClusterState(states, other.Name)
@@ -54,15 +54,15 @@ func findClusterState(states []regions.ClusterState, cluster string) *regions.Cl
 
 // tokenIssueReason returns why the receiver needs a new token for the peer, or "" if it does not.
 func tokenIssueReason(receiver, peer regions.ClusterState) string {
-	credential := receiver.Authority.CredentialFor(peer.Cluster)
+	credential := receiver.DNSServer.CredentialFor(peer.Cluster)
 	owner, account := credential.Account, ""
-	if peer.Authority != nil {
-		account = peer.Authority.Account
+	if peer.DNSServer != nil {
+		account = peer.DNSServer.Account
 	}
-	if credential.Own != "" && peer.Authority != nil {
+	if credential.Own != "" && peer.DNSServer != nil {
 		owner, account = credential.Own, credential.Own // assume that it exists if accounts may not be listed
-		if peer.Authority.Accounts != nil {
-			account = peer.Authority.Accounts[receiver.Cluster]
+		if peer.DNSServer.Accounts != nil {
+			account = peer.DNSServer.Accounts[receiver.Cluster]
 		}
 	}
 	if credential.Due == "" && owner != account {

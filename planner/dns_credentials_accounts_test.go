@@ -25,7 +25,7 @@ func TestDNSTokenDueWhenPerClusterAccountIsDeleted(t *testing.T) {
 		peer := &regions.DNSServerState{Account: "shared", Accounts: c.accounts}
 		due := false
 		for _, d := range planner.DNSCredentialsUpdates(topology, []regions.ClusterState{
-			{Cluster: "use1", Authority: holder}, {Cluster: "usw1", Authority: peer},
+			{Cluster: "use1", DNSServer: holder}, {Cluster: "usw1", DNSServer: peer},
 		}) {
 			due = due || d.Cluster == "use1"
 		}

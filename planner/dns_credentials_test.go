@@ -39,7 +39,7 @@ func (w *fakeDeployment) dnsServerState(c regions.Cluster) *regions.DNSServerSta
 	}
 	a := w.clusters[c.Name].dnsServer
 	state := &regions.DNSServerState{
-		Account: a.account, Exists: a.exists, Seen: true, Wanted: 2, Updated: 2, Total: 2, Ready: 2 - a.unready,
+		Account: a.account, Exists: a.exists, Seen: true, Desired: 2, Updated: 2, Total: 2, Ready: 2 - a.unready,
 	}
 	for _, other := range w.topology.OrderedClusters() {
 		if a.tokens[other.Name] == "" && other.Name != c.Name {
@@ -189,7 +189,7 @@ func TestDNSCredentialsSkipUnreachableCluster(t *testing.T) {
 func TestUnreadableDNSCredentialsAreNoted(t *testing.T) {
 	w := installedDeployment(t, withInClusterDNS(mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)))
 	k := w.clusters["use1"]
-	k.dnsServer.tokens, k.state.NotLooked = nil, []string{regions.UnreadDNSCredentials}
+	k.dnsServer.tokens, k.state.Forbidden = nil, []string{regions.UnreadDNSCredentials}
 	p := w.buildPlan()
 	if len(p.Steps) > 0 {
 		t.Errorf("steps:\n%s", formatPlan(p))
@@ -238,7 +238,7 @@ func TestDNSCredentialsIssuedOnlyWhenDue(t *testing.T) {
 				}
 			}
 			if isReachable[c.Name] {
-				states = append(states, regions.ClusterState{Cluster: c.Name, Authority: w.dnsServerState(c)})
+				states = append(states, regions.ClusterState{Cluster: c.Name, DNSServer: w.dnsServerState(c)})
 			}
 		}
 		got := map[string][]string{}

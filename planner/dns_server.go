@@ -86,7 +86,7 @@ func createDNSServerDeployment(b *planBuilder, s *targetCluster, before []string
 }
 
 func isNewDNSServerDeployment(s *targetCluster, ref regions.ObjectRef) bool {
-	if !ref.IsBuiltinKind("Deployment") || s.state.Authority != nil && s.state.Authority.Exists {
+	if !ref.IsBuiltinKind("Deployment") || s.state.DNSServer != nil && s.state.DNSServer.Exists {
 		return false
 	}
 	return slices.ContainsFunc(s.desired, func(object map[string]any) bool { return RefOf(object) == ref && isDNSServerObject(object) })
@@ -105,8 +105,8 @@ func dnsServerWaitReason(ps *planState, b *planBuilder, s *targetCluster) string
 	case changesDNSServer(b, s):
 		return "this plan changes the DNS server's objects"
 	}
-	missing := s.state.Authority.NotReadyReason()
-	if a := s.state.Authority; missing == "" || a == nil || a.Ready == 0 {
+	missing := s.state.DNSServer.NotReadyReason()
+	if a := s.state.DNSServer; missing == "" || a == nil || a.Ready == 0 {
 		return missing
 	}
 	b.addNote(fmt.Sprintf("%s: the DNS server is responding, but degraded: %s", s.name, missing))

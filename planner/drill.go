@@ -40,7 +40,7 @@ type Drill struct {
 	Fault    Fault
 	Replicas []regions.ReplicaID
 	Before   time.Duration // how long to observe before the fault
-	Hold     time.Duration // how long the fault lasts; unused for FaultRestart and FaultFullRestart
+	Duration time.Duration // how long the fault lasts; unused for FaultRestart and FaultFullRestart
 	After    time.Duration // how long to observe after the fault has ended
 	// Evacuates is a region to evacuate gracefully and restore, instead of injecting a fault.
 	Evacuates string
@@ -94,8 +94,8 @@ func (r Drill) addSteps(ps *planState, b *planBuilder) {
 		noteLocalClients(ps, b, r.Replicas)
 	}
 	if r.Fault != FaultRestart {
-		fault.Summary += " for " + r.Hold.String()
-		fault.Payload.Duration = r.Hold.String()
+		fault.Summary += " for " + r.Duration.String()
+		fault.Payload.Duration = r.Duration.String()
 	}
 	b.chainDisruption(b.withFaultTolerance(fault))
 	b.chainStep(Step{
@@ -115,15 +115,15 @@ const evacuationExpiryMargin = time.Hour
 // addFailoverSteps evacuates a region and restores it. If quorate crashes in between, the evacuation expires, and the region's replicas
 // then count as missing.
 func (r Drill) addFailoverSteps(ps *planState, b *planBuilder) {
-	Evacuation{Region: r.Evacuates, Unavailable: r.Unavailable}.addSteps(ps, b, r.Hold+evacuationExpiryMargin)
-	if last := &b.plan.Steps[len(b.plan.Steps)-1]; last.Traits().Gate {
+	Evacuation{Region: r.Evacuates, Unavailable: r.Unavailable}.addSteps(ps, b, r.Duration+evacuationExpiryMargin)
+	if last := &b.plan.Steps[len(b.plan.Steps)-1]; last.Traits().IsHealthCheck {
 		last.Payload.Within = failoverHealthTimeout.String()
 	}
 	b.chainStep(Step{
-		ID: "away/soak", Kind: KindSoak, Summary: "Check that all other replicas stay ready for " + r.Hold.String(),
-		Exposure: b.toleranceBetweenDisruptions(),
-		Why:      "if another replica fails, region " + r.Evacuates + " is restored immediately",
-		Payload:  Payload{Duration: r.Hold.String(), Condition: ConditionReady},
+		ID: "away/soak", Kind: KindSoak, Summary: "Check that all other replicas stay ready for " + r.Duration.String(),
+		FaultTolerance: b.toleranceBetweenDisruptions(),
+		Why:            "if another replica fails, region " + r.Evacuates + " is restored immediately",
+		Payload:        Payload{Duration: r.Duration.String(), Condition: ConditionReady},
 	})
 	addFailbackSteps(ps, b, r.Evacuates, r.Replicas, func(*pool) int { return 0 }, (*pool).liveReplicas)
 	addSoak(b, "after", r.After)

@@ -88,7 +88,7 @@ func (r Drill) refuseFullRestartWithoutBackup(ps *planState, b *planBuilder) {
 		}
 	case r.SkipBackupCheck:
 		b.addNote("the latest backup was not checked (--skip-backup-check)")
-	case !ps.Backup.Asked && (len(ps.Backup.Unasked) > 0 || ps.Backup.Forbidden):
+	case !ps.Backup.WasQueried && (len(ps.Backup.SkippedCommand) > 0 || ps.Backup.Forbidden):
 		noteBackupNotChecked(ps.Backup, b)
 	default:
 		if message, hint := describeMissingBackup(ps, fullRestartBackupAge); message != "" {
@@ -101,11 +101,11 @@ func (r Drill) refuseFullRestartWithoutBackup(ps *planState, b *planBuilder) {
 }
 
 func refusePendingHealthCheck(ps *planState, b *planBuilder) {
-	at := slices.IndexFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Database.Unverified != "" })
+	at := slices.IndexFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Stored.Database.Unverified != "" })
 	if at >= 0 {
 		b.addRefusal(Refusal{
 			Code: "health-check-pending", Cluster: ps.clusterStates[at].Cluster,
-			Message: "run " + texts.SafeValue(ps.clusterStates[at].Record.Database.Unverified) + " stopped before its final health check",
+			Message: "run " + texts.SafeValue(ps.clusterStates[at].Stored.Database.Unverified) + " stopped before its final health check",
 			Hint:    "complete the health check first: quorate apply",
 		})
 	}

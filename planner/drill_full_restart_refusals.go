@@ -26,7 +26,7 @@ func FullRestartRefusals(t *regions.Topology, states []regions.ClusterState, rep
 	}
 	out = append(out, certificateRotationRefusals(t, states)...)
 	for _, state := range states {
-		if restore := state.Record.Restore; restore.IsUnfinished() {
+		if restore := state.Stored.Restore; restore.IsUnfinished() {
 			return []Refusal{UnfinishedRestoreRefusal(state.Cluster, *restore)}
 		}
 		own := lists.Filter(replicas, func(id regions.ReplicaID) bool { return id.Cluster == state.Cluster })
@@ -45,7 +45,7 @@ func certificateRotationRefusals(t *regions.Topology, states []regions.ClusterSt
 	}
 	lowest, highest := certificates.GenerationRange(states)
 	switch {
-	case slices.ContainsFunc(states, func(s regions.ClusterState) bool { return s.Record.Trust.Unproven != "" }):
+	case slices.ContainsFunc(states, func(s regions.ClusterState) bool { return s.Stored.Trust.Unproven != "" }):
 	case !t.IssuesCertificates(), lowest == highest && certificates.RotationPhase(highest) == 0:
 		return nil
 	case lowest == highest && certificates.RotationPhase(highest) == certificates.PhaseTrustBoth:
@@ -57,7 +57,7 @@ func certificateRotationRefusals(t *regions.Topology, states []regions.ClusterSt
 // unfinishedRecordRefusals covers the changes that a cluster's state ConfigMap or member list shows.
 func unfinishedRecordRefusals(t *regions.Topology, state regions.ClusterState) []Refusal {
 	var out []Refusal
-	if restart := state.Record.Restart; restart != nil && !restart.Ended {
+	if restart := state.Stored.Restart; restart != nil && !restart.Ended {
 		command := restartCommand(restart.Scope)
 		out = append(out, Refusal{
 			Code: codeRestartUnfinished, Message: "an earlier `" + command + "` has not finished", Hint: "finish it with `" + command + "`",
@@ -112,7 +112,7 @@ func replicaPVCRefusals(state regions.ClusterState, replicas []regions.ReplicaID
 	for _, sts := range state.StatefulSets {
 		volumes := regions.PoolVolumes(state, sts.Name, sts.Replicas, sts.Volumes)
 		if len(volumes) < sts.Replicas*len(sts.Volumes) ||
-			slices.ContainsFunc(volumes, func(v regions.Volume) bool { return v.Claim.Phase != "Bound" }) {
+			slices.ContainsFunc(volumes, func(v regions.Volume) bool { return v.PVC.Phase != "Bound" }) {
 			return refuse(codeDataVolumeUnknown, fmt.Sprintf("%s: a PVC of StatefulSet %s is missing or unbound", state.Cluster, sts.Name))
 		}
 		if at := slices.IndexFunc(volumes, isExpanding); at >= 0 {
@@ -123,7 +123,7 @@ func replicaPVCRefusals(state regions.ClusterState, replicas []regions.ReplicaID
 }
 
 func isExpanding(v regions.Volume) bool {
-	return v.Claim.Capacity != "" && regions.QuantityBytes(v.Claim.Capacity) < regions.QuantityBytes(v.Claim.Size)
+	return v.PVC.Capacity != "" && regions.QuantityBytes(v.PVC.Capacity) < regions.QuantityBytes(v.PVC.Size)
 }
 
 func expansionUnfinishedRefusal(v regions.Volume) Refusal {

@@ -32,7 +32,7 @@ func newFullRestartCase(t *testing.T, profile string, extra ...string) *fullRest
 		Fault: planner.FaultFullRestart, Replicas: replicasInRegion(w.topology, ""), Unavailable: true,
 	}}
 	c.in.Now = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	c.in.Backup = planner.Backup{Asked: true, Ended: c.in.Now.Add(-23 * time.Hour)}
+	c.in.Backup = planner.Backup{WasQueried: true, Finished: c.in.Now.Add(-23 * time.Hour)}
 	for i := range c.in.Observed {
 		c.in.Observed[i].Objects = nil // a drill does not compare the overlay
 		c.in.Observed[i].State.StatefulSets[0].Volumes = []regions.VolumeTemplate{{Name: "data", Size: "4Gi", Class: "fast"}}
@@ -97,20 +97,20 @@ func TestFullRestartRefusals(t *testing.T) {
 		"healthy":             {func(*fullRestartCase) {}, ""},
 		"outage not accepted": {func(c *fullRestartCase) { c.drill.Unavailable = false }, "drill-outage"},
 
-		"old backup":         {func(c *fullRestartCase) { c.in.Backup.Ended = c.in.Now.Add(-25 * time.Hour) }, "no-backup"},
+		"old backup":         {func(c *fullRestartCase) { c.in.Backup.Finished = c.in.Now.Add(-25 * time.Hour) }, "no-backup"},
 		"backup not queried": {func(c *fullRestartCase) { c.in.Backup = planner.Backup{} }, "no-backup"},
 		"backup waived":      {func(c *fullRestartCase) { c.in.Backup, c.drill.SkipBackupCheck = planner.Backup{}, true }, ""},
 		"requireBackup cannot be waived": {func(c *fullRestartCase) {
 			c.in.Topology.Spec.Rollout.RequireBackup, c.drill.SkipBackupCheck = "1h", true
 		}, "no-backup"},
 		"requireBackup replaces the default age": {func(c *fullRestartCase) {
-			c.in.Topology.Spec.Rollout.RequireBackup, c.in.Backup.Ended = "48h", c.in.Now.Add(-25*time.Hour)
+			c.in.Topology.Spec.Rollout.RequireBackup, c.in.Backup.Finished = "48h", c.in.Now.Add(-25*time.Hour)
 		}, ""},
 
-		"terminating PVC": {func(c *fullRestartCase) { c.state().Claims[2].Terminating = true }, "disk-goes"},
-		"lost PV":         {func(c *fullRestartCase) { c.state().Claims[2].Phase = "Lost" }, "disk-goes"},
-		"unbound PVC":     {func(c *fullRestartCase) { c.state().Claims[2].Phase = "Pending" }, "data-volume-unknown"},
-		"missing PVC":     {func(c *fullRestartCase) { c.state().Claims = c.state().Claims[1:] }, "data-volume-unknown"},
+		"terminating PVC": {func(c *fullRestartCase) { c.state().PVCs[2].Terminating = true }, "disk-goes"},
+		"lost PV":         {func(c *fullRestartCase) { c.state().PVCs[2].Phase = "Lost" }, "disk-goes"},
+		"unbound PVC":     {func(c *fullRestartCase) { c.state().PVCs[2].Phase = "Pending" }, "data-volume-unknown"},
+		"missing PVC":     {func(c *fullRestartCase) { c.state().PVCs = c.state().PVCs[1:] }, "data-volume-unknown"},
 
 		"unreachable cluster": {func(c *fullRestartCase) { c.in.Observed[2].Unreachable = "connection refused" }, "silent-cluster"},
 		"replica down":        {func(c *fullRestartCase) { c.state().Pods[1].Ready = false }, "replicas-down"},
@@ -120,22 +120,22 @@ func TestFullRestartRefusals(t *testing.T) {
 		},
 		"replica not in the topology": {func(c *fullRestartCase) { c.drill.Replicas = c.drill.Replicas[1:] }, "replicas-differ"},
 
-		"restart": {func(c *fullRestartCase) { c.state().Record.Restart = &regions.RestartRecord{} }, "restart-unfinished"},
+		"restart": {func(c *fullRestartCase) { c.state().Stored.Restart = &regions.RestartRecord{} }, "restart-unfinished"},
 		"restore": {func(c *fullRestartCase) {
-			c.state().Record.Restore = &regions.RestoreRecord{Phase: regions.RestoreStarting}
+			c.state().Stored.Restore = &regions.RestoreRecord{Phase: regions.RestoreStarting}
 		}, "restore-unfinished"},
 		"finished restore": {func(c *fullRestartCase) {
-			c.state().Record.Restore = &regions.RestoreRecord{Phase: regions.RestoreDone}
+			c.state().Stored.Restore = &regions.RestoreRecord{Phase: regions.RestoreDone}
 		}, ""},
 		"membership change": {func(c *fullRestartCase) {
-			c.state().Record.Moves = []regions.MembershipChange{{Kind: regions.MemberJoining, Replica: c.state().Pods[2].ID}}
+			c.state().Stored.MembershipChanges = []regions.MembershipChange{{Kind: regions.MemberJoining, Replica: c.state().Pods[2].ID}}
 		}, "members-moving"},
-		"pending health check": {func(c *fullRestartCase) { c.state().Record.Database.Unverified = "run" }, "health-check-pending"},
+		"pending health check": {func(c *fullRestartCase) { c.state().Stored.Database.Unverified = "run" }, "health-check-pending"},
 		"expanding PVC": {
-			func(c *fullRestartCase) { c.state().Claims[2].Size, c.state().Claims[2].Capacity = "8Gi", "4Gi" }, "expansion-unfinished",
+			func(c *fullRestartCase) { c.state().PVCs[2].Size, c.state().PVCs[2].Capacity = "8Gi", "4Gi" }, "expansion-unfinished",
 		},
 		"StatefulSet not recreated after an expansion": {func(c *fullRestartCase) {
-			c.state().Claims[2].Size, c.state().Claims[2].Capacity = "8Gi", "8Gi"
+			c.state().PVCs[2].Size, c.state().PVCs[2].Capacity = "8Gi", "8Gi"
 			for _, object := range c.in.Desired[c.state().Cluster] {
 				if planner.RefOf(object).Kind == "StatefulSet" {
 					object["spec"].(map[string]any)["volumeClaimTemplates"] = []any{decodeObject(c.T,
@@ -146,7 +146,7 @@ func TestFullRestartRefusals(t *testing.T) {
 		"finished CA rotation":    {certificates(3, 3, 3), ""},
 		"CA rotation":             {certificates(1, 1, 1), "rotation-unfinished"},
 		"interrupted CA rotation": {certificates(3, 3, 2), "rotation-unfinished"},
-		"unverified certificates": {func(c *fullRestartCase) { c.state().Record.Trust.Unproven = "run" }, "rotation-unfinished"},
+		"unverified certificates": {func(c *fullRestartCase) { c.state().Stored.Trust.Unproven = "run" }, "rotation-unfinished"},
 		"closed member list":      {memberList(regions.ClosedMemberList()), ""},
 		"open member list":        {memberList(regions.MemberList{State: "existing", List: "a=http://a:2380"}), "member-list-open"},
 	} {
@@ -166,7 +166,7 @@ func TestFullRestartRefusals(t *testing.T) {
 func TestFullRestartSuggestsBackupCommand(t *testing.T) {
 	t.Parallel()
 	c := newFullRestartCase(t, "etcd")
-	c.in.Backup.Ended = time.Time{}
+	c.in.Backup.Finished = time.Time{}
 	hint := planner.BuildDrill(c.in, c.drill).Refusals[0].Hint
 	assert.Assert(t, strings.Contains(hint, "quorate backup create") && strings.Contains(hint, "--skip-backup-check"), hint)
 }
@@ -227,8 +227,8 @@ func TestFullRestartAcceptsBuiltinManifests(t *testing.T) {
 		volumes := regions.VolumeTemplatesOf(sts)
 		for _, o := range c.in.Observed {
 			o.State.StatefulSets[0].Volumes = volumes
-			for i := range o.State.Claims {
-				o.State.Claims[i].Name = fmt.Sprintf("%s-bank-%d", volumes[0].Name, i)
+			for i := range o.State.PVCs {
+				o.State.PVCs[i].Name = fmt.Sprintf("%s-bank-%d", volumes[0].Name, i)
 			}
 		}
 		c.assertRefusals()

@@ -54,7 +54,7 @@ func TestDrillRefusals(t *testing.T) {
 		},
 	} {
 		drill := planner.Drill{
-			What: "it", Fault: planner.FaultStop, Replicas: replicasInRegion(test.fixture.topology, test.region), Hold: time.Minute,
+			What: "it", Fault: planner.FaultStop, Replicas: replicasInRegion(test.fixture.topology, test.region), Duration: time.Minute,
 			Unavailable: test.acceptsOutage,
 		}
 		p := planner.BuildDrill(test.fixture.buildInput(), drill)
@@ -112,7 +112,7 @@ func TestNetworkPartitionDrillRefusals(t *testing.T) {
 			}
 		}
 		p := planner.BuildDrill(w.buildInput(), planner.Drill{
-			What: "it", Fault: test.fault, Replicas: replicasInRegion(w.topology, "us"), Hold: time.Minute, Unavailable: true,
+			What: "it", Fault: test.fault, Replicas: replicasInRegion(w.topology, "us"), Duration: time.Minute, Unavailable: true,
 			Openings: test.allowing,
 		})
 		got := refusalCodes(p)
@@ -126,7 +126,7 @@ func TestDrillRequiresBackup(t *testing.T) {
 	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.topology.Spec.Rollout.RequireBackup = "24h"
 	in := w.buildInput()
-	in.Backup.Asked = true
+	in.Backup.WasQueried = true
 	p := planner.BuildDrill(in, planner.Drill{What: "it", Fault: planner.FaultRestart, Replicas: replicasInRegion(w.topology, "us")[:1]})
 	assert.DeepEqual(t, refusalCodes(p), []string{"no-backup"})
 }

@@ -76,7 +76,7 @@ func startProxies(ps *planState, b *planBuilder) {
 			ps.addProxyApplyStep(b, s, "Start the proxies in "+s.name, "")
 		case checked != nil && checked.Payload.Condition == ConditionRolledOut:
 			continue
-		case p.Updating || len(p.Ready) == 0 && p.Wanted > 0:
+		case p.Updating || len(p.Ready) == 0 && p.Desired > 0:
 		case b.scalesUp, checked == nil && slices.Contains(ps.BrokenProxies, s.name):
 			condition = ConditionReady
 		default:
@@ -125,7 +125,7 @@ func (r *recoveryPlanner) dropLostServers(ps *planState, b *planBuilder) {
 func (r *recoveryPlanner) checkLostServersDropped(ps *planState, b *planBuilder) {
 	name := regions.ProxyName(ps.Topology.Metadata.Name)
 	isProxy := func(ref regions.ObjectRef) bool { return ref.IsBuiltinKind("Deployment") && ref.Name == name }
-	hasProxies := func(s regions.ClusterState) bool { return slices.ContainsFunc(s.Record.Inventory, isProxy) }
+	hasProxies := func(s regions.ClusterState) bool { return slices.ContainsFunc(s.Stored.Inventory, isProxy) }
 	if len(r.lost) == 0 || len(b.plan.Refusals) > 0 || !slices.ContainsFunc(ps.clusterStates, hasProxies) {
 		return
 	}

@@ -18,7 +18,7 @@ func (e evictionRequest) build(in Input) *Plan { return BuildEviction(in, e.Repl
 // nothing, and needs no other node.
 func BuildEviction(in Input, id regions.ReplicaID) *Plan {
 	in.ExpectNodes = true
-	e := evictionRequest{Restart{Cluster: id.Cluster, Replica: id, Instead: true}}
+	e := evictionRequest{Restart{Cluster: id.Cluster, Replica: id, AbandonsPrevious: true}}
 	return runPlanningPasses(newPlanState(in), e, []planningPass{checkPreconditions(effectTakesDown), ensureMemberListsFirst, e.addStep})
 }
 
@@ -102,10 +102,10 @@ func WebhookTokensDue(t *regions.Topology, states []regions.ClusterState) []DNSC
 	return DNSCredentialsUpdates(t, lists.Map(states, func(s regions.ClusterState) regions.ClusterState {
 		out := regions.ClusterState{Cluster: s.Cluster}
 		if s.Webhook != nil {
-			out.Authority = &s.Webhook.Server
+			out.DNSServer = &s.Webhook.Server
 		}
 		if s.Webhook != nil && s.Webhook.CredentialsUnknown {
-			out.NotLooked = []string{regions.UnreadDNSCredentials}
+			out.Forbidden = []string{regions.UnreadDNSCredentials}
 		}
 		return out
 	}))
@@ -165,5 +165,5 @@ func checkWebhooks(ps *planState, b *planBuilder) {
 // hasOutdatedTopology reports whether the cluster's webhook would judge by another topology, although no object may differ.
 func (ps *planState) hasOutdatedTopology(s *targetCluster) bool {
 	return ps.Topology.Spec.EvictionWebhook != nil && ps.TopologyID != "" &&
-		regions.TopologyID(append(s.state.Record.Topologies.Texts(), "")[0]) != ps.TopologyID
+		regions.TopologyID(append(s.state.Stored.Topologies.Texts(), "")[0]) != ps.TopologyID
 }

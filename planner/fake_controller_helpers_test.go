@@ -82,7 +82,7 @@ func (e fakeEngine) isBootstrapped() bool {
 		return true
 	}
 	for _, k := range e.clusters {
-		if d := k.state.Record.Database; d.ClusterID != "" || d.Installed != "" {
+		if d := k.state.Stored.Database; d.ClusterID != "" || d.Installed != "" {
 			return true
 		}
 	}

@@ -108,9 +108,9 @@ func (w *fakeDeployment) clone() *fakeDeployment {
 	for name, k := range w.clusters {
 		copied := *k
 		copied.objects, copied.statefulSets = maps.Clone(k.objects), map[string]*fakeStatefulSet{}
-		copied.state.Record.Inventory = slices.Clone(k.state.Record.Inventory)
-		copied.state.Record.Clusters = maps.Clone(k.state.Record.Clusters)
-		copied.state.Record.Database.Released = slices.Clone(k.state.Record.Database.Released)
+		copied.state.Stored.Inventory = slices.Clone(k.state.Stored.Inventory)
+		copied.state.Stored.Clusters = maps.Clone(k.state.Stored.Clusters)
+		copied.state.Stored.Database.Released = slices.Clone(k.state.Stored.Database.Released)
 		copied.dnsServer.tokens = maps.Clone(k.dnsServer.tokens)
 		for name, s := range k.statefulSets {
 			twin := *s
@@ -143,8 +143,8 @@ func (w *fakeDeployment) observeCluster(c regions.Cluster) planner.Observation {
 		return planner.Observation{Cluster: c.Name, Unreachable: k.unreachable}
 	}
 	o := planner.Observation{Cluster: c.Name, State: k.state}
-	o.State.Authority = w.dnsServerState(c)
-	o.State.Claims = slices.Clone(k.state.Claims)
+	o.State.DNSServer = w.dnsServerState(c)
+	o.State.PVCs = slices.Clone(k.state.PVCs)
 	for ref := range k.objects {
 		o.State.NamespaceExists = o.State.NamespaceExists || ref.Kind == "Namespace"
 	}
@@ -201,7 +201,7 @@ func (s *fakeStatefulSet) addToClusterState(c regions.Cluster, name string, into
 		state.Revisions = append(state.Revisions, regions.Revision{Name: image, Number: int64(i + 1), Template: revision})
 	}
 	for i := range s.pvcs {
-		into.Claims = append(into.Claims, regions.PVCState{Name: fmt.Sprintf("data-%s-%d", name, i), Phase: "Bound"})
+		into.PVCs = append(into.PVCs, regions.PVCState{Name: fmt.Sprintf("data-%s-%d", name, i), Phase: "Bound"})
 	}
 	for _, ordinal := range slices.Sorted(maps.Keys(s.pods)) {
 		p := s.pods[ordinal]

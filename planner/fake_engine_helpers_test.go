@@ -22,11 +22,11 @@ func (w *fakeDeployment) runPlan(p *planner.Plan) {
 	w.runFirstSteps(p, len(p.Steps))
 	seeds := planner.SeedReplicas(w.buildInput())
 	for name, k := range w.clusters {
-		if !p.Promise.InForce {
-			k.state.Record.Database.Installed = "run"
+		if !p.Goal.Applies {
+			k.state.Stored.Database.Installed = "run"
 		}
-		k.state.Record.Database.Unverified = ""
-		if got := k.state.Record.Database.Slots; !slices.Equal(got, seeds) {
+		k.state.Stored.Database.Unverified = ""
+		if got := k.state.Stored.Database.Slots; !slices.Equal(got, seeds) {
 			w.Fatalf("%s records the seed slots %v, want %v", name, got, seeds)
 		}
 	}
@@ -61,7 +61,7 @@ func (w *fakeDeployment) runStep(p *planner.Plan, s planner.Step) {
 // assertMaxUnavailable checks that, once the survival goal applies, taking down a healthy replica does not exceed maxUnavailable.
 func (e fakeEngine) assertMaxUnavailable(s planner.Step) {
 	e.Helper()
-	if !s.Disruptive() || !e.plan.Promise.InForce {
+	if !s.Disruptive() || !e.plan.Goal.Applies {
 		return
 	}
 	down, healthy := 0, 0
@@ -106,7 +106,7 @@ func (e fakeEngine) executeStep(s planner.Step) {
 				e.createPod(pool, *p.Ordinal, cmp.Or(old, &fakePod{}).incarnation+1)
 			}
 		}
-		record := &k.state.Record.Database
+		record := &k.state.Stored.Database
 		if p.Release {
 			record.Released = append(record.Released, p.Pool)
 		} else if p.TakeBack {
@@ -138,20 +138,20 @@ func (e fakeEngine) executeStep(s planner.Step) {
 		for _, k := range e.clusters {
 			switch p.Hook {
 			case planner.HookClusterID:
-				k.state.Record.Database.ClusterID = "founded"
+				k.state.Stored.Database.ClusterID = "founded"
 			case planner.HookBlockFinalization:
-				k.state.Record.Upgrade = &regions.UpgradeRecord{From: "25.4"}
+				k.state.Stored.Upgrade = &regions.UpgradeRecord{From: "25.4"}
 			case planner.HookStartRollbackWindow:
-				k.state.Record.Upgrade = &regions.UpgradeRecord{From: "25.4", Since: upgradeCompletedAt}
+				k.state.Stored.Upgrade = &regions.UpgradeRecord{From: "25.4", Since: upgradeCompletedAt}
 			case planner.HookFinalize:
-				k.state.Record.Upgrade = nil
+				k.state.Stored.Upgrade = nil
 			}
 		}
 	case planner.KindPrune:
 		for _, ref := range p.Objects {
 			delete(k.objects, ref)
 		}
-		k.state.Record.Inventory = e.overlayRefs(s.Cluster)
+		k.state.Stored.Inventory = e.overlayRefs(s.Cluster)
 	case planner.KindWait:
 		if p.Condition == planner.ConditionReady {
 			e.recoverPods(p.Targets)
@@ -197,7 +197,7 @@ func (e fakeEngine) applyObjects(s planner.Step) {
 
 // writeStateConfigMap records what the real engine records during an apply.
 func (e fakeEngine) writeStateConfigMap(cluster string) {
-	r := &e.clusters[cluster].state.Record
+	r := &e.clusters[cluster].state.Stored
 	r.Exists = true
 	r.Inventory = append(r.Inventory, e.overlayRefs(cluster)...)
 	slices.SortFunc(r.Inventory, regions.ObjectRef.Compare)
@@ -211,7 +211,7 @@ func (e fakeEngine) writeStateConfigMap(cluster string) {
 	r.Database.Released = slices.DeleteFunc(slices.Clone(r.Database.Released), func(pool string) bool {
 		return !e.clusters[cluster].statefulSets[pool].released
 	})
-	if e.plan.Promise.InForce && r.Database.Installed == "" {
+	if e.plan.Goal.Applies && r.Database.Installed == "" {
 		r.Database.Installed = "run"
 	}
 }
@@ -237,7 +237,7 @@ func (e fakeEngine) initialiseDatabase(s planner.Step) {
 		e.Fatalf("init in %s, which is not serving while others are", s.Payload.Targets[0])
 	}
 	for _, k := range e.clusters {
-		k.state.Record.Database.ClusterID = "founded"
+		k.state.Stored.Database.ClusterID = "founded"
 	}
 	e.recoverPods(nil)
 }

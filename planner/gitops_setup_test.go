@@ -125,10 +125,10 @@ func TestSyncedRolloutIsUndoneInGit(t *testing.T) {
 	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal, "rollout: {finalizeAfter: 72h}"))
 	w.image = "B"
 	const want = "quorate apply --wait-for-sync"
-	assert.Equal(t, planner.Build(expectingSync(w.buildInput())).Outlook.Undo.Command, want)
+	assert.Equal(t, planner.Build(expectingSync(w.buildInput())).Estimate.Undo.Command, want)
 	w.setPoolState("use1/bank", "template=B pods=A,A,A")
-	assert.Assert(t, w.buildPlan().Outlook.Undo.Command != want && hasNoteWith(w.buildPlan(), "interrupted"))
-	assert.Equal(t, planner.Build(withFluxOwning(w.buildInput(), ".spec.template.spec.containers")).Outlook.Undo.Command, want)
+	assert.Assert(t, w.buildPlan().Estimate.Undo.Command != want && hasNoteWith(w.buildPlan(), "interrupted"))
+	assert.Equal(t, planner.Build(withFluxOwning(w.buildInput(), ".spec.template.spec.containers")).Estimate.Undo.Command, want)
 	assert.Assert(t, !hasNoteWith(planner.Build(expectingSync(w.buildInput())), "interrupted"))
 }
 
@@ -139,7 +139,7 @@ func TestRollbackWithoutDryRunSeesControllerFields(t *testing.T) {
 		w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout))
 		w.image, w.clusters["use1"].edit = "B", func(o *regions.ObjectState) { o.ClientSide = "read-only" }
 		in := withFluxOwning(w.buildInput(), field)
-		in.GoesBack = true
+		in.IsRollback = true
 		assert.Equal(t, distinctRefusalCodes(planner.Build(in)), want)
 	}
 }

@@ -140,7 +140,7 @@ func (s *targetCluster) isInstalledByRun() bool {
 // refuseRollbackOfSyncedFields refuses to roll back fields that a controller would restore, and reports whether it did. Without a dry
 // run, as when a status decides whether to suggest a rollback, the owners of the pod template's fields stand in for the conflicts.
 func refuseRollbackOfSyncedFields(ps *planState, b *planBuilder, s *targetCluster, o regions.ObjectState) bool {
-	if !ps.GoesBack {
+	if !ps.IsRollback {
 		return false
 	}
 	conflicts := o.Conflicts
@@ -176,7 +176,7 @@ func (ps *planState) rollsOutSyncedChange() bool {
 func OverlaysToSync(in Input) map[string][]map[string]any {
 	out := map[string][]map[string]any{}
 	for _, s := range newPlanState(SeparateTombstonedClusters(in)).clusters {
-		excluded := s.unavailable == ReasonUnreachable && slices.Contains(in.Without, s.region)
+		excluded := s.unavailable == ReasonUnreachable && slices.Contains(in.ExcludedRegions, s.region)
 		if s.beingRemoved || s.unavailable == ReasonEvacuated || excluded || !s.isUnavailable() && s.isInstalledByRun() {
 			continue
 		}

@@ -51,7 +51,7 @@ func syncCases() map[string]syncCase {
 		"released partition": {func(c *memberFixture) {
 			c.setPoolState("use1/bank", "partition=0")
 			c.clusters["use1"].statefulSets["bank"].released = true
-			c.clusters["use1"].state.Record.Database.Released = []string{"bank"}
+			c.clusters["use1"].state.Stored.Database.Released = []string{"bank"}
 		}, "sync-partition-unpinned", ""},
 		"unreachable": {func(c *memberFixture) { c.clusters["euw1"].unreachable = "no route" }, "", allThreeClusters},
 		"excluded":    {func(c *memberFixture) { c.excludeUnreachableRegion("eu", "euw1") }, "", "use1 usw1"},
@@ -114,7 +114,7 @@ func TestSyncRefusesVolumeChanges(t *testing.T) {
 	for name, change := range map[string]func(*volumeFixture){
 		"size": func(s *volumeFixture) { s.want.Size = "20Gi" },
 		"class": func(s *volumeFixture) {
-			s.want.Class, s.editInput = "nvme", func(in *planner.Input) { in.NewDisks = true }
+			s.want.Class, s.editInput = "nvme", func(in *planner.Input) { in.NewVolumesOnly = true }
 		},
 	} {
 		s := newVolumeFixture(t, "cockroachdb")

@@ -30,15 +30,15 @@ func stepMakesChange(s Step, c regions.Change) bool {
 	t := s.Traits()
 	switch c.Kind {
 	case regions.ChangeVersion, regions.ChangeQuota, regions.ChangeResources, regions.ChangePods:
-		return t.Renews && t.Replicas == EffectRestarts || t.News == regions.ChangeRepaired
+		return t.Renews && t.Replicas == EffectRestarts || t.HistoryChange == regions.ChangeRepaired
 	case regions.ChangeScaleInProtection:
 		return s.Payload.ScaleIn != nil && s.Payload.ScaleIn.Protection == c.To
 	case regions.ChangeStorage:
 		return t.Resizes
 	case regions.ChangeCertificates, regions.ChangeCARotated:
-		return t.News == regions.ChangeCertificates
+		return t.HistoryChange == regions.ChangeCertificates
 	case regions.ChangeRestarted:
-		return t.News == c.Kind || t.Replicas == EffectRestarts && t.Named
+		return t.HistoryChange == c.Kind || t.Replicas == EffectRestarts && t.Named
 	case regions.ChangeClusterRemoved, regions.ChangeReplicas, regions.ChangeRepaired:
 		return stepChangesReplicasOf(s, c)
 	default:
@@ -53,11 +53,11 @@ func stepChangesReplicasOf(s Step, c regions.Change) bool {
 	resizes := s.Cluster == c.Where && s.replicaDelta() != 0
 	switch c.Kind {
 	case regions.ChangeClusterRemoved:
-		return removes || s.Cluster == c.Where || slices.Contains(s.Payload.Leavers, c.Where)
+		return removes || s.Cluster == c.Where || slices.Contains(s.Payload.RemovedClusters, c.Where)
 	case regions.ChangeReplicas:
 		return removes || resizes
 	default:
-		return resizes || t.News == c.Kind && changeLocation(c.Kind, s) == c.Where
+		return resizes || t.HistoryChange == c.Kind && changeLocation(c.Kind, s) == c.Where
 	}
 }
 
@@ -68,10 +68,10 @@ func stepMakesScopedChange(s Step, c regions.Change) bool {
 	case regions.ChangePartitionUnpinned, regions.ChangePartitionPinned:
 		return (s.Payload.Release || s.Payload.TakeBack) && changeLocation(c.Kind, s) == c.Where
 	case regions.ChangeEvacuated:
-		return s.Region == c.Where && (t.News == c.Kind || t.Replicas == EffectStops)
+		return s.Region == c.Where && (t.HistoryChange == c.Kind || t.Replicas == EffectStops)
 	case regions.ChangeRestored:
-		return s.Region == c.Where && (t.News == c.Kind || t.Replicas == EffectAdds)
+		return s.Region == c.Where && (t.HistoryChange == c.Kind || t.Replicas == EffectAdds)
 	default:
-		return t.News == c.Kind && (c.Where == "" || changeLocation(c.Kind, s) == c.Where)
+		return t.HistoryChange == c.Kind && (c.Where == "" || changeLocation(c.Kind, s) == c.Where)
 	}
 }

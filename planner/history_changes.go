@@ -45,7 +45,7 @@ func plannedChanges(in Input, p *Plan) []regions.Change {
 	}
 	c.addTemplateChanges()
 	c.addVolumeChanges()
-	for _, l := range p.Leavers {
+	for _, l := range p.RemovedClusters {
 		c.addOnce(regions.Change{Kind: regions.ChangeClusterRemoved, Where: l.Name})
 	}
 	for _, s := range p.Steps {
@@ -56,7 +56,7 @@ func plannedChanges(in Input, p *Plan) []regions.Change {
 		c.addObjectChanges()
 	}
 	c.addProtectionChange()
-	if p.HasStep(func(t Traits) bool { return t.News == regions.ChangeProfile }) {
+	if p.HasStep(func(t Traits) bool { return t.HistoryChange == regions.ChangeProfile }) {
 		c.addOnce(regions.Change{Kind: regions.ChangeProfile})
 	}
 	return c.out
@@ -125,7 +125,7 @@ func (c *changeCollector) addVolumeChanges() {
 			}
 		}
 	}
-	resizes := c.plan.HasStep(func(t Traits) bool { return t.News == regions.ChangeStorage })
+	resizes := c.plan.HasStep(func(t Traits) bool { return t.HistoryChange == regions.ChangeStorage })
 	if resizes && !slices.ContainsFunc(c.out, func(o regions.Change) bool { return o.Kind == regions.ChangeStorage }) {
 		c.addOnce(regions.Change{Kind: regions.ChangeStorage})
 	}
@@ -148,7 +148,7 @@ func (c *changeCollector) addFieldChange(f FieldChange) {
 
 // addStepChange adds the change that a step represents. Most steps only support others.
 func (c *changeCollector) addStepChange(s Step) {
-	kind := s.Traits().News
+	kind := s.Traits().HistoryChange
 	switch {
 	case s.Payload.Release:
 		kind = regions.ChangePartitionUnpinned
@@ -267,7 +267,7 @@ func (c *changeCollector) addObjectChanges() {
 			kinds = append(kinds, o.Object.Kind)
 		}
 	}
-	if c.plan.HasStep(func(t Traits) bool { return t.News == regions.ChangeMemberList }) {
+	if c.plan.HasStep(func(t Traits) bool { return t.HistoryChange == regions.ChangeMemberList }) {
 		c.addOnce(regions.Change{Kind: regions.ChangeMemberList})
 	}
 	if sum := c.plan.LoadBalancers; sum != nil && len(sum.Changes) > 0 {

@@ -24,7 +24,7 @@ func checkReplicaIdentity(ps *planState, b *planBuilder) {
 		refuseServerWithoutPodIndex(b, s)
 		// Without a majority, a cluster's record counts only for its own replicas.
 		isLocal := func(r regions.ReplicaIDRange) bool { return r.Cluster == s.name }
-		recorded := regions.ReplicaIDRanges(lists.Filter(s.state.Record.ReplicaIDs, isLocal)).With(agreed)
+		recorded := regions.ReplicaIDRanges(lists.Filter(s.state.Stored.ReplicaIDs, isLocal)).With(agreed)
 		for _, ids := range lists.Filter(assigned, isLocal) {
 			refuseReplicaIDConflict(ps, b, ids, recorded)
 		}
@@ -103,6 +103,6 @@ func refuseServerWithoutPodIndex(b *planBuilder, s *targetCluster) {
 
 // hasOutdatedReplicaIDs reports whether an apply would change the replica IDs in the cluster's state ConfigMap.
 func (ps *planState) hasOutdatedReplicaIDs(s *targetCluster) bool {
-	recorded := s.state.Record.ReplicaIDs
+	recorded := s.state.Stored.ReplicaIDs
 	return !slices.Equal(recorded, regions.UpdatedReplicaIDs(ps.Topology, recorded, ps.clusterStates))
 }

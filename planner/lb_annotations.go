@@ -27,7 +27,7 @@ func checkLoadBalancerAnnotations(ps *planState, b *planBuilder) {
 			isDeployed := slices.ContainsFunc(deployed, func(d loadbalancer.Finding) bool {
 				return f.IsSameProblem(d) && (d.Cluster == s.name || len(s.state.LoadBalancers) == 0) // a new cluster inherits it
 			})
-			if text := s.name + ": " + f.String(); f.Certain && !isDeployed && !ps.GoesBack {
+			if text := s.name + ": " + f.String(); f.Certain && !isDeployed && !ps.IsRollback {
 				b.addRefusal(Refusal{Code: load.CodeLoadBalancerAnnotation, Cluster: s.name, Message: text, Hint: f.Hint})
 			} else if !slices.ContainsFunc(noted, f.IsSameProblem) {
 				noted = append(noted, f)

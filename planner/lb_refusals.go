@@ -112,7 +112,7 @@ func refuseMoveToSharedDNS(ps *planState, b *planBuilder) {
 		return ref.Kind == "Deployment" && ref.Name == regions.DNSServerName(ps.Topology.Metadata.Name)
 	}
 	dependsOnIt := func(s regions.ClusterState) bool {
-		return slices.ContainsFunc(s.Record.Inventory, isDNSServer) &&
+		return slices.ContainsFunc(s.Stored.Inventory, isDNSServer) &&
 			slices.ContainsFunc(s.LoadBalancers, func(lb regions.LoadBalancerState) bool { return lb.SelectsPod })
 	}
 	if ps.Topology.InClusterDNSServer() == nil && slices.ContainsFunc(ps.clusterStates, dependsOnIt) {
@@ -215,7 +215,7 @@ func refuseUnsafeSwitch(ps *planState, b *planBuilder) {
 // refuseSwitchDuringOutage refuses to restart in-cluster DNS servers that have never read the Services of an unreachable cluster. They
 // would stop resolving its replicas, which may still be serving.
 func refuseSwitchDuringOutage(ps *planState, b *planBuilder) {
-	started := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.LoadBalancers != nil })
+	started := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Stored.LoadBalancers != nil })
 	at := slices.IndexFunc(ps.clusters, func(s *targetCluster) bool { return s.unavailable == ReasonUnreachable && !s.beingRemoved })
 	if at < 0 || started || !ps.stage.IsInstalled() || ps.Topology.InClusterDNSServer() == nil {
 		return

@@ -39,7 +39,7 @@ func (b *planBuilder) plannedLoadBalancers(ps *planState) *plannedLoadBalancers 
 		required: ps.publishesAtOnce(),
 	}
 	for _, s := range ps.clusters {
-		b.loadBalancers.recorded[s.name] = s.state.Record.LoadBalancers.IsRequired()
+		b.loadBalancers.recorded[s.name] = s.state.Stored.LoadBalancers.IsRequired()
 		for _, lb := range s.state.LoadBalancers {
 			b.loadBalancers.published[lb.Replica] = lb.Published
 		}
@@ -224,14 +224,14 @@ func verifyRepairedLoadBalancers(ps *planState, b *planBuilder) {
 // deleteUnusedLoadBalancers deletes the Services of removed members, and of replicas that were never added.
 func deleteUnusedLoadBalancers(ps *planState, b *planBuilder) {
 	for _, s := range ps.remainingAvailableClusters() {
-		if s.state.Record.LoadBalancers == nil && len(s.state.LoadBalancers) == 0 && b.loadBalancers == nil {
+		if s.state.Stored.LoadBalancers == nil && len(s.state.LoadBalancers) == 0 && b.loadBalancers == nil {
 			continue
 		}
 		planned := b.plannedLoadBalancers(ps)
 		all := planned.replicasIn(s.name)
 		unused := lists.Filter(all, func(id regions.ReplicaID) bool { return ps.isGoneAfterPlan(b, s, id) })
 		// An interrupted run may have deleted the last Service without updating the state ConfigMap.
-		stale := !ps.Topology.UsesLoadBalancers() && s.state.Record.LoadBalancers != nil && len(s.state.LoadBalancers) == 0
+		stale := !ps.Topology.UsesLoadBalancers() && s.state.Stored.LoadBalancers != nil && len(s.state.LoadBalancers) == 0
 		if len(unused) > 0 || stale && !slices.ContainsFunc(b.plan.Steps, func(step Step) bool {
 			return step.Traits().deletesLoadBalancers && step.Cluster == s.name
 		}) {
@@ -260,7 +260,7 @@ func (p *plannedLoadBalancers) replicasIn(cluster string) []regions.ReplicaID {
 // deleteAllLoadBalancersSteps returns the step that deletes a cluster's Services, or nothing if it has none.
 func (b *planBuilder) deleteAllLoadBalancersSteps(ps *planState, s *targetCluster, why string) []Step {
 	keepsRecord := b.plan.Destroys && ps.Topology.UsesLoadBalancers()
-	if len(s.state.LoadBalancers) == 0 && (s.state.Record.LoadBalancers == nil || keepsRecord) {
+	if len(s.state.LoadBalancers) == 0 && (s.state.Stored.LoadBalancers == nil || keepsRecord) {
 		return nil
 	}
 	ids := lists.Map(s.state.LoadBalancers, func(lb regions.LoadBalancerState) regions.ReplicaID { return lb.Replica })

@@ -50,7 +50,7 @@ func applyClusterObjects(ps *planState, b *planBuilder, s *targetCluster) {
 		ID: s.name + "/apply", Kind: KindApply, Cluster: s.name, Region: s.region,
 		Summary: applySummary(b, s, rest), Why: applyReason(s),
 		Payload: Payload{
-			Objects: rest, Former: s.previousTemplateStatefulSets(), Anew: hookJobsToRecreate(s),
+			Objects: rest, PreviousObjects: s.previousTemplateStatefulSets(), Recreate: hookJobsToRecreate(s),
 			TakeOver: sharedOwnershipObjects(s), Force: ps.forcedObjects(s), ChangedConfig: ps.changedConfigByPool(s),
 		},
 	}, append(slices.Clone(b.rebuiltSteps), before)...)
@@ -64,7 +64,7 @@ func objectsToApply(b *planBuilder, s *targetCluster) []regions.ObjectRef {
 			return c.Cluster == s.name && sameObjectNamespaceOptional(c.Object, ref) && (!c.changesOnlyPVCTemplates() ||
 				slices.Contains(sharedOwnershipObjects(s), ref))
 		})
-		if changed || !slices.Contains(s.state.Record.Inventory, ref) {
+		if changed || !slices.Contains(s.state.Stored.Inventory, ref) {
 			out = append(out, ref)
 		}
 	}
@@ -132,7 +132,7 @@ func restoreStrategyStep(p *pool) Step {
 
 // isStateConfigMapOutdated reports whether the apply would change the cluster's state ConfigMap.
 func (ps *planState) isStateConfigMapOutdated(s *targetCluster) bool {
-	record := s.state.Record
+	record := s.state.Stored
 	if !record.Exists || len(StaleClusterEntries(ps.fullTopology, record, nil)) > 0 || !slices.Equal(record.Database.Slots, ps.seeds) ||
 		record.Database.Zone != ps.Topology.Spec.DNS.Zone || !slices.Equal(record.NonVoting, regions.NonVotingPoolsOf(ps.Topology)) {
 		return true

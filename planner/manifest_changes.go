@@ -49,7 +49,7 @@ func compareObjects(ps *planState, b *planBuilder) {
 				if managers := ps.forcedManagers(o); len(managers) > 0 {
 					change.Note = "overwrites field manager " + strings.Join(managers, ", ")
 				}
-				noteKeptClaimMetadata(b, s, o)
+				noteUnchangedPVCMetadata(b, s, o)
 				b.plan.Objects = append(b.plan.Objects, *change)
 			}
 		}

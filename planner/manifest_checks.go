@@ -71,7 +71,7 @@ func classifyFinding(ps *planState, b *planBuilder, deployed deployedFindings, s
 			return findingIgnored
 		}
 	}
-	if f.Advisory || ps.GoesBack || deployed.isDeployed(s, f) {
+	if f.Advisory || ps.IsRollback || deployed.isDeployed(s, f) {
 		return findingNoted
 	}
 	return findingRefused
@@ -84,7 +84,7 @@ func classifyPlacementFinding(ps *planState, b *planBuilder, known deployedFindi
 	switch {
 	case ownBase && (len(ps.deployedWorkloads(s, f.Name)) == 0 || known.isDeployed(s, f)):
 		return findingIgnored // the plan's survival goal shows the effect
-	case b.plan.Promise.Guaranteed == nil, ps.GoesBack, known.isDeployed(s, f):
+	case b.plan.Goal.Guaranteed == nil, ps.IsRollback, known.isDeployed(s, f):
 		return findingNoted
 	}
 	return findingRefused
@@ -110,7 +110,7 @@ func findingRefusalHint(b *planBuilder, f manifest.Finding) string {
 	case load.CodeDataNotOnPVC:
 		return f.Hint + ". If your configuration is intentional, re-run with " + manifest.SkipDataChecksFlag
 	case load.CodePlacementWeakened:
-		g := b.plan.Promise.Guaranteed
+		g := b.plan.Goal.Guaranteed
 		return fmt.Sprintf("%s. If your configuration is intentional, lower the survival goal to `survive: {failure: %s, whileUpdating: "+
 			"%s}`", f.Hint, g.Failure, g.WhileUpdating)
 	}

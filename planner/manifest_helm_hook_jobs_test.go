@@ -56,7 +56,7 @@ func TestChangedHelmHookJobsAreRecreated(t *testing.T) {
 			p := planner.Build(in)
 			assert.Equal(t, slices.Contains(refusalCodes(p), "rejected"), test.refused, formatPlan(p))
 			recreated := slices.ContainsFunc(p.Steps, func(s planner.Step) bool {
-				return slices.Contains(s.Payload.Anew, planner.RefOf(after))
+				return slices.Contains(s.Payload.Recreate, planner.RefOf(after))
 			})
 			assert.Equal(t, recreated, !test.refused, formatPlan(p))
 		})

@@ -110,7 +110,7 @@ func (ps *planState) revisionTemplate(p *pool, revision string) map[string]any {
 	if object := findStatefulSetObject(p.cluster.objects, p.name); object != nil && object.Live != nil {
 		return podTemplate(object.Live)
 	}
-	return ps.Former[p.cluster.name][p.name]
+	return ps.PreviousTemplates[p.cluster.name][p.name]
 }
 
 // deployedWorkload returns a pool's StatefulSet with a pod template, and with the live volume claim templates if there are any.

@@ -64,7 +64,7 @@ func refuseRejectedObject(ps *planState, b *planBuilder, s *targetCluster, o reg
 // listed members, which vote as soon as they start.
 func (ps *planState) recreateStatefulSetHint(s *targetCluster, ref regions.ObjectRef) string {
 	run, replica := ps.recordedInitAttempt()
-	if !ref.IsBuiltinKind("StatefulSet") || !s.state.Record.Exists || !ps.stage.IsNew() || run+replica != "" ||
+	if !ref.IsBuiltinKind("StatefulSet") || !s.state.Stored.Exists || !ps.stage.IsNew() || run+replica != "" ||
 		ps.Topology.UsesMemberList() || ps.Topology.Spec.Base != "" {
 		return ""
 	}

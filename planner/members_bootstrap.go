@@ -23,7 +23,7 @@ func (ps *planState) mayBootstrap() bool {
 	})
 }
 
-func (s *targetCluster) hasPodsOrPVCs() bool { return len(s.state.AllPods())+len(s.state.Claims) > 0 }
+func (s *targetCluster) hasPodsOrPVCs() bool { return len(s.state.AllPods())+len(s.state.PVCs) > 0 }
 
 // allInitialMembersStarted must be true before bootstrap is disabled, or an initial member could be locked out.
 func (ps *planState) allInitialMembersStarted(list *regions.MemberList) bool {
@@ -79,7 +79,7 @@ func memberListStep(ps *planState, b *planBuilder, s *targetCluster) (Step, bool
 	step := disableBootstrapStep(s, "list")
 	switch {
 	case ps.mayBootstrap():
-		step.Summary, step.Payload.Founds = "Enable database bootstrap in "+s.name, true
+		step.Summary, step.Payload.Bootstraps = "Enable database bootstrap in "+s.name, true
 		step.Why = "only until all initial members have started"
 		return step, !list.Matches(kustomize.BootstrapMemberList(ps.Topology, ps.Profile))
 	case ps.keepsBootstrapOpen && list.Bootstraps(): // the recovery closes it

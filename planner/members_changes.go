@@ -60,7 +60,7 @@ func (p *pool) wasScaledUpManually() bool {
 
 // pendingMembershipChange returns a replica's unfinished membership change, or nil.
 func (p *pool) pendingMembershipChange(ordinal int) *regions.MembershipChange {
-	if m := p.cluster.state.Record.MembershipChangeOf(p.replicaID(ordinal)); m != nil && !m.Ended && !slices.Contains(p.stale, ordinal) {
+	if m := p.cluster.state.Stored.MembershipChangeOf(p.replicaID(ordinal)); m != nil && !m.Ended && !slices.Contains(p.stale, ordinal) {
 		return m
 	}
 	return nil
@@ -151,7 +151,7 @@ func (ps *planState) isMemberRemoved(m regions.MembershipChange) bool {
 
 // isActiveMember reports whether the database lists the replica as a live voter that is not leaving.
 func isActiveMember(members regions.DatabaseMembers, id regions.ReplicaID) bool {
-	return slices.ContainsFunc(members.ForReplica(id), func(m regions.DatabaseMember) bool { return m.Live && !m.Leaving && !m.Learner })
+	return slices.ContainsFunc(members.ForReplica(id), func(m regions.DatabaseMember) bool { return m.Live && !m.Removing && !m.Learner })
 }
 
 // findCancellations finds the changes that can be cancelled: the replica is in the topology, and still has its member and its volume.
@@ -284,7 +284,7 @@ func (b *planBuilder) applyMembershipChange(ps *planState, added, removed []regi
 		}
 	}
 	if layout.Model == regions.ModelQuorumGroup { // the voter count that the database reported no longer applies
-		layout.Replication, b.plan.Promise.Replication = nil, nil
+		layout.Replication, b.plan.Goal.Replication = nil, nil
 	}
 	b.markRecovered(slices.Concat(added, removed)...)
 	tolerance := b.members.FaultTolerance()

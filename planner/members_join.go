@@ -49,7 +49,7 @@ func finishPendingJoins(ps *planState, b *planBuilder) int {
 }
 
 func addJoinStep(ps *planState, b *planBuilder, step Step) {
-	step.Exposure = b.applyMembershipChange(ps, step.Payload.Targets, nil)
+	step.FaultTolerance = b.applyMembershipChange(ps, step.Payload.Targets, nil)
 	b.chainStep(step)
 }
 
@@ -64,11 +64,11 @@ func joinStep(r replica, why string) Step {
 
 // refuseRetainedPVCReuse refuses to add a replica that would mount the retained PVC of a removed member.
 func refuseRetainedPVCReuse(ps *planState, b *planBuilder, s *targetCluster) {
-	for _, retained := range s.state.Kept {
-		if !retained.Left || s.state.IsReadReplica(retained.Replica) {
+	for _, retained := range s.state.RetainedPVCs {
+		if !retained.HasReplicaName || s.state.IsReadReplica(retained.Replica) {
 			continue
 		}
-		pvc := texts.SafeValue(retained.Claim)
+		pvc := texts.SafeValue(retained.PVC)
 		if !slices.Contains(s.desiredReplicas(), retained.Replica) {
 			b.addNote(fmt.Sprintf("%s: PVC %s of a removed replica still has its original name. If you scale up the StatefulSet manually, "+
 				"the new pod reuses the old data", s.name, pvc))

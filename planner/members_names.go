@@ -24,7 +24,7 @@ func refuseLongMemberNames(ps *planState, b *planBuilder) {
 		}
 		text := fmt.Sprintf("the name of member %s is too long (%d bytes; at most %d): %s", name, len(name), rule.MaxBytes,
 			texts.SafeLine(rule.Reason))
-		if ps.GoesBack || r.ID.Ordinal < max(p.members, p.liveReplicas()) || ps.isRecordedMember(r.ID) {
+		if ps.IsRollback || r.ID.Ordinal < max(p.members, p.liveReplicas()) || ps.isRecordedMember(r.ID) {
 			b.addNote(fmt.Sprintf("%s. Move it to a cluster with a shorter name [%s]", text, load.CodeMemberNameTooLong))
 			continue
 		}

@@ -87,7 +87,7 @@ func QueryMembers(
 	}
 	for _, id := range ids {
 		if !slices.Contains(members.IDs(), id) {
-			members = append(members, regions.DatabaseMember{ID: id, Gone: true, Corrupt: true})
+			members = append(members, regions.DatabaseMember{ID: id, Removed: true, Corrupt: true})
 		}
 	}
 	return members, nil
@@ -179,7 +179,8 @@ func NeedsMemberList(in Input) bool {
 		len(regions.ClustersBeingRemoved(in.Topology)) > 0 || len(in.interruptedRemovals()) > 0
 }
 
-// ReplicasToRemove returns the replicas that an apply would remove. If there are any, the plan needs Input.Room and Input.VolumesDenied.
+// ReplicasToRemove returns the replicas that an apply would remove. If there are any, the plan needs Input.Headroom and
+// Input.VolumesDenied.
 func ReplicasToRemove(in Input) []regions.ReplicaID {
 	return replicaIDs(newPlanState(in).withMembershipChanges().replicasToRemove())
 }

@@ -37,7 +37,7 @@ func CheckRemoval(
 		return removalCheckWithoutMemberList(replaced)
 	}
 	targets, members := removalTargets(in, replaced)
-	if !slices.ContainsFunc(members, func(m regions.DatabaseMember) bool { return !m.Leaving }) {
+	if !slices.ContainsFunc(members, func(m regions.DatabaseMember) bool { return !m.Removing }) {
 		return RemovalCheck{} // a run skips the checks too
 	}
 	hook := cfg.PreRemove.WithArgument(cfg.Checks.DryRun)
@@ -115,7 +115,7 @@ func refuseFailedRemovalCheck(ps *planState, b *planBuilder) {
 	}
 	step := b.plan.Steps[last]
 	addsFirst := slices.ContainsFunc(b.plan.Steps[:last], func(s Step) bool {
-		return s.Traits().Replicas == EffectAdds || s.Traits().News == regions.ChangeRemovalCancelled
+		return s.Traits().Replicas == EffectAdds || s.Traits().HistoryChange == regions.ChangeRemovalCancelled
 	})
 	switch {
 	case check.Blocked && step.Payload.Replaces: // expected where the new member is the only place for the data

@@ -58,7 +58,7 @@ const codeScaleDownDeletesPVCs = "scale-down-deletes-pvcs"
 
 // refuseStopThatDeletesPVCs refuses to scale down a StatefulSet that would delete the volume of a replica that is still a member.
 func refuseStopThatDeletesPVCs(b *planBuilder, r replica) {
-	if r.pool.live == nil || !r.pool.live.DropsClaims || r.isStoppedForRemoval() {
+	if r.pool.live == nil || !r.pool.live.DropsPVCs || r.isStoppedForRemoval() {
 		return
 	}
 	b.addRefusal(Refusal{

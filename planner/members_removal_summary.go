@@ -26,7 +26,7 @@ type ScaleUpRun struct {
 	Cluster string    `json:"cluster"`
 	Run     string    `json:"run"`
 	Started time.Time `json:"started"`
-	Who     string    `json:"who,omitempty"`
+	User    string    `json:"who,omitempty"`
 	Command string    `json:"command,omitempty"`
 }
 
@@ -62,7 +62,7 @@ func (r *Removal) replicasIn(cluster string) []regions.ReplicaID {
 func summariseRemoval(ps *planState, b *planBuilder) {
 	removal := &Removal{
 		Replicas: b.plan.RemovedReplicas(), Clusters: removedClusterNames(ps.removedClusters),
-		Before: b.plan.Promise.AtRest,
+		Before: b.plan.Goal.SteadyState,
 	}
 	if len(removal.Replicas)+len(removal.Clusters) == 0 {
 		return
@@ -105,11 +105,11 @@ func (ps *planState) findScaleUpRuns(removal *Removal) []ScaleUpRun {
 			return c.Kind == regions.ChangeReplicas && c.Where == cluster && !c.IsScaleDown() && err == nil && to > declared
 		}
 		at := slices.IndexFunc(runs, func(run regions.KnownRun) bool {
-			return run.Doubt == "" && slices.ContainsFunc(regions.RecordedChanges(ps.clusterStates, run.ID), adds)
+			return run.Unconfirmed == "" && slices.ContainsFunc(regions.RecordedChanges(ps.clusterStates, run.ID), adds)
 		})
 		if at >= 0 {
 			run := runs[at]
-			out = append(out, ScaleUpRun{Cluster: cluster, Run: run.ID, Started: run.Started, Who: run.Who, Command: run.Command})
+			out = append(out, ScaleUpRun{Cluster: cluster, Run: run.ID, Started: run.Started, User: run.User, Command: run.Command})
 		}
 	}
 	return out
@@ -118,11 +118,11 @@ func (ps *planState) findScaleUpRuns(removal *Removal) []ScaleUpRun {
 // withRecordedGoal returns the layout under the survival goal of the last applied topology, if that is region and this plan removes
 // replicas. The default goal follows the layout, so a file that lacks a region would understate what the database tolerates today.
 func (ps *planState) withRecordedGoal(layout regions.Layout) regions.Layout {
-	if layout.Promise == regions.FailureRegion || len(ps.removedClusters)+len(ps.replicasToRemove()) == 0 {
+	if layout.Goal == regions.FailureRegion || len(ps.removedClusters)+len(ps.replicasToRemove()) == 0 {
 		return layout
 	}
 	if recorded := ps.lastAppliedTopology(); recorded != nil && recorded.Spec.Survive.Failure == regions.FailureRegion {
-		layout.Promise, layout.Voters = regions.FailureRegion, recorded.Spec.Survive.Voters
+		layout.Goal, layout.Voters = regions.FailureRegion, recorded.Spec.Survive.Voters
 	}
 	return layout
 }

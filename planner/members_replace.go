@@ -125,7 +125,7 @@ func (r replacement) newStep(kind Kind, name, summary string, until Condition) S
 	id := r.id()
 	return Step{
 		ID: id.Cluster + "/" + name + "/" + id.Pod(), Kind: kind, Cluster: id.Cluster, Region: r.pool.cluster.region, Summary: summary,
-		Payload: Payload{Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: until, Replaces: true, NewDisks: r.partOfAll},
+		Payload: Payload{Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: until, Replaces: true, NewVolumesOnly: r.partOfAll},
 	}
 }
 
@@ -247,7 +247,8 @@ func (r replacement) replaceVolumeThenRemove(b *planBuilder) {
 	}
 	step := r.decommissionOldMemberStep()
 	step.Payload.MovesData = r.Profile.Members.List.DataCopies != ""
-	step.Why, step.Exposure = "its data is re-replicated from the other replicas, which can take hours", b.toleranceBetweenDisruptions()
+	step.Why, step.FaultTolerance = "its data is re-replicated from the other replicas, which can take hours",
+		b.toleranceBetweenDisruptions()
 	b.chainStep(step)
 }
 

@@ -160,7 +160,7 @@ func refuseUnusableNewVolumes(ps *planState, b *planBuilder, due []replacement) 
 // usedBytes returns the replica's data size according to the database, or 0 if it was not queried.
 func (r replacement) usedBytes() (bytes int64) {
 	host := r.planState.currentHostname(r.id())
-	for _, disk := range r.Room.Disks {
+	for _, disk := range r.Headroom.Disks {
 		if disk.Host == host {
 			bytes += disk.Used
 		}

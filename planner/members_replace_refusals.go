@@ -45,7 +45,7 @@ func checkReplacePreconditions(ps *planState, b *planBuilder, cluster string) bo
 // replacementOf returns the replacement of a replica, with any progress that an earlier run recorded.
 func replacementOf(ps *planState, id regions.ReplicaID) replacement {
 	r := replacement{planState: ps, replica: replica{ps.findPool(id), id.Ordinal}}
-	if change := r.clusterState().Record.MembershipChangeOf(id); change != nil && change.Kind == regions.MemberBeingReplaced {
+	if change := r.clusterState().Stored.MembershipChangeOf(id); change != nil && change.Kind == regions.MemberBeingReplaced {
 		r.recorded = change
 	}
 	return r
@@ -170,12 +170,12 @@ func (r replacement) refuseWithoutPVPermission(b *planBuilder) {
 	id := r.id()
 	bound := slices.ContainsFunc(regions.VolumesToRetain(r.clusterState(), id, r.Now),
 		func(volume regions.RetainedVolumeRef) bool { return volume.Volume != "" })
-	if !slices.Contains(r.VolumesDenied, id.Cluster) || r.hasNewVolume() || !bound && !r.LeaveClaims {
+	if !slices.Contains(r.VolumesDenied, id.Cluster) || r.hasNewVolume() || !bound && !r.KeepPVCNames {
 		return
 	}
 	refusal := pvPermissionRefusal(id.Cluster, []regions.ReplicaID{id})
 	if r.Topology.HasDynamicMembership() && !r.pool.isRead && (r.recorded != nil || !r.pool.isReady(r.ordinal)) {
-		if r.LeaveClaims {
+		if r.KeepPVCNames {
 			return
 		}
 		refusal.Hint += ". If the replica's current volume is empty, you can instead re-run the command with --keep-pvc-names"

@@ -28,7 +28,7 @@ func TestMembershipChangesAreRecorded(t *testing.T) {
 		},
 		"removal of use1/bank-2 cancelled": {"cockroachdb", nineReplicaLayout, func(c *memberFixture) {
 			c.recordMembershipChange("use1/bank-2", regions.MemberLeaving)
-			c.findMember("use1/bank-2").Leaving = true
+			c.findMember("use1/bank-2").Removing = true
 		}},
 	} {
 		c := newMemberFixture(t, tt.profile, tt.layout)

@@ -63,7 +63,7 @@ func (r replica) hasPendingChange() bool {
 func (r replica) removalStarted() bool {
 	members := r.pool.cluster.state.Members
 	return r.isStoppedForRemoval() || r.pool.pendingMembershipChange(r.ordinal) != nil && members != nil &&
-		!slices.ContainsFunc(members.ForReplica(r.id()), func(m regions.DatabaseMember) bool { return !m.Leaving && !m.Learner })
+		!slices.ContainsFunc(members.ForReplica(r.id()), func(m regions.DatabaseMember) bool { return !m.Removing && !m.Learner })
 }
 
 // scaleDownAt returns an operation that scales down if this is the chosen phase.
@@ -119,7 +119,7 @@ func scaleDown(ps *planState, b *planBuilder) {
 		remaining = slices.DeleteFunc(slices.Clone(remaining), func(r replica) bool { return slices.Contains(group, r) })
 		step := ps.decommissionStep(group)
 		step.Payload.Last = ps.expandingRegions
-		step.Exposure = b.applyMembershipChange(ps, nil, step.Payload.Targets)
+		step.FaultTolerance = b.applyMembershipChange(ps, nil, step.Payload.Targets)
 		b.chainStep(step)
 		for _, r := range group {
 			b.chainStep(ps.scaleDownStep(r))
@@ -188,12 +188,12 @@ func (ps *planState) scaleDownStep(r replica) Step {
 		Why:     fmt.Sprintf("replicas %d → %d, once another region confirms that the member is decommissioned", replicas+1, replicas),
 		Payload: Payload{Pool: id.Pool, Replicas: &replicas, Targets: []regions.ReplicaID{id}},
 	}
-	if ps.LeaveClaims && ps.retentionRefusal(r.pool.cluster) != nil {
-		step.Summary, step.Payload.LeaveClaims = "Delete pod "+id.String()+" and keep its PVC under the same name", true
+	if ps.KeepPVCNames && ps.retentionRefusal(r.pool.cluster) != nil {
+		step.Summary, step.Payload.KeepPVCNames = "Delete pod "+id.String()+" and keep its PVC under the same name", true
 	}
 	if ps.Profile.Members.StopsBeforeRemoval() {
 		step.Summary, step.Why = "Retain the PVC of "+id.String(), "once another region confirms that the member is decommissioned"
-		if step.Payload.LeaveClaims {
+		if step.Payload.KeepPVCNames {
 			step.Summary += " under the same name"
 		}
 	}
@@ -202,7 +202,7 @@ func (ps *planState) scaleDownStep(r replica) Step {
 
 // keepsPVCNames reports whether a replaced replica keeps its PVC, because the user may not modify PVs.
 func (ps *planState) keepsPVCNames(cluster string) bool {
-	return ps.LeaveClaims && slices.Contains(ps.VolumesDenied, cluster)
+	return ps.KeepPVCNames && slices.Contains(ps.VolumesDenied, cluster)
 }
 
 // RemovedReplicas returns the replicas that the plan removes permanently.

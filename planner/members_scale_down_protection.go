@@ -20,7 +20,7 @@ func (ps *planState) isScaleInProtected() bool {
 		return true
 	}
 	t := ps.Topology
-	if ps.GoesBack {
+	if ps.IsRollback {
 		t = ps.lastAppliedTopology()
 	}
 	return t == nil || t.Spec.ScaleInProtection != regions.ScaleInProtectionDisabled
@@ -30,14 +30,14 @@ func (ps *planState) isScaleInProtected() bool {
 // the field, and no cluster has stored it. The next run that applies an overlay, or restarts for a default, stores it.
 func (ps *planState) isScaleInProtectionNew() bool {
 	protected, total := ps.countScaleInRecords(isProtected)
-	return ps.Topology.Spec.ScaleInProtection == "" && !ps.GoesBack && protected == 0 && total > 0
+	return ps.Topology.Spec.ScaleInProtection == "" && !ps.IsRollback && protected == 0 && total > 0
 }
 
 func isProtected(r regions.ScaleInRecord) bool { return r.Protected }
 
 // declaredProtection returns spec.scaleInProtection. A rollback ignores the value in the topology that it restores.
 func (ps *planState) declaredProtection() string {
-	if ps.GoesBack {
+	if ps.IsRollback {
 		return ""
 	}
 	return ps.Topology.Spec.ScaleInProtection
@@ -46,11 +46,11 @@ func (ps *planState) declaredProtection() string {
 // countScaleInRecords counts the reachable clusters whose record matches, and all to which a run has applied the deployment.
 func (ps *planState) countScaleInRecords(matches func(regions.ScaleInRecord) bool) (matching, total int) {
 	for _, state := range ps.clusterStates {
-		if len(state.Record.Clusters) == 0 {
+		if len(state.Stored.Clusters) == 0 {
 			continue
 		}
 		total++
-		if matches(state.Record.ScaleIn) {
+		if matches(state.Stored.ScaleIn) {
 			matching++
 		}
 	}
@@ -104,7 +104,7 @@ func (ps *planState) removalNotAllowedRefusal(removal *Removal, missing, needed 
 	if ps.declaredProtection() == regions.ScaleInProtectionDisabled {
 		state = "still enabled (disabling it takes effect from the next run)"
 	}
-	if !ps.GoesBack {
+	if !ps.IsRollback {
 		hint = "if the topology file is outdated or incomplete, fix it; " + hint
 	}
 	return Refusal{
@@ -140,9 +140,9 @@ func recordScaleInState(ps *planState, b *planBuilder) {
 		if s.isUnavailable() {
 			continue
 		}
-		now := s.state.Record.ScaleIn
+		now := s.state.Stored.ScaleIn
 		afterFirst := now.WithUpdate(first)
-		needsFirst = needsFirst || !now.Equal(afterFirst) && s.state.Record.Exists
+		needsFirst = needsFirst || !now.Equal(afterFirst) && s.state.Stored.Exists
 		needsFinal = needsFinal || !afterFirst.Equal(afterFirst.WithUpdate(final)) && !s.beingRemoved
 	}
 	if needsFinal {
@@ -163,7 +163,7 @@ func (ps *planState) restartsForSyncedDefaults(p *Plan) bool {
 // indexAfterRemovalsAndApplies returns the first index at which the removal is finished and every cluster has a state ConfigMap.
 func indexAfterRemovalsAndApplies(steps []Step) int {
 	for i, s := range slices.Backward(steps) {
-		if t := s.Traits(); t.Removes || t.Overlay || t.News == regions.ChangeClusterRemoved {
+		if t := s.Traits(); t.Removes || t.Overlay || t.HistoryChange == regions.ChangeClusterRemoved {
 			return i + 1
 		}
 	}

@@ -79,10 +79,10 @@ func refuseUnretainableVolumes(ps *planState, b *planBuilder, removed []replica)
 			continue
 		}
 		switch {
-		case !ps.LeaveClaims:
+		case !ps.KeepPVCNames:
 			refusal.Hint += ". Alternatively, re-run with --keep-pvc-names. The PVCs then keep their names, so do not scale up " +
 				"manually: the new pods would start with the data of removed members"
-		case r.pool.live != nil && r.pool.live.DropsClaims:
+		case r.pool.live != nil && r.pool.live.DropsPVCs:
 			refusal.Hint += ". Alternatively, set persistentVolumeClaimRetentionPolicy.whenScaled to Retain, so that the StatefulSet " +
 				"does not delete the PVCs. Then re-run with --keep-pvc-names"
 		case slices.ContainsFunc(here, func(r replica) bool { return r.ordinal < r.pool.want }):
@@ -115,7 +115,7 @@ func refuseRemovalBelowSurvivalGoal(ps *planState, b *planBuilder, step Step, la
 	layout := b.members.Layout
 	layout.Replication = regions.RulesAfterRebalancing(layout.Replication) // unplaced ranges are no reason to keep a member
 	tolerance := layout.FaultTolerance(nil)
-	declared, enforced := b.plan.Promise, b.plan.Promise.enforced()
+	declared, enforced := b.plan.Goal, b.plan.Goal.enforced()
 	reason := SurvivalGoalViolation(tolerance, goalFor(tolerance, declared.WhileUpdating, enforced.WhileUpdating))
 	if goal := goalFor(tolerance, declared.Failure, enforced.Failure); last && tolerance.Cap(goal) != goal {
 		reason = fmt.Sprintf("survive.failure requires tolerating the loss of one %s, and this removal would break that requirement. "+

@@ -87,11 +87,11 @@ func relaxScaleUpHealthChecks(_ *planState, b *planBuilder) {
 	adds := func(s Step) bool { return s.Traits().Replicas == EffectAdds && !s.Payload.Missing }
 	steps := b.plan.Steps
 	for i := range steps {
-		if !steps[i].Traits().Gate {
+		if !steps[i].Traits().IsHealthCheck {
 			continue
 		}
 		before, after := lastReplicaChangeStep(steps[:i]), slices.IndexFunc(steps[i:], Step.ChangesReplicas)
-		steps[i].Payload.Growing = after >= 0 && adds(steps[i+after]) && (before == nil || !before.Disruptive())
+		steps[i].Payload.PrecedesScaleUp = after >= 0 && adds(steps[i+after]) && (before == nil || !before.Disruptive())
 	}
 }
 

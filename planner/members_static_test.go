@@ -51,7 +51,7 @@ func addStaticMembershipScenarios(t *testing.T, all map[string]func() *fakeDeplo
 func TestAdoptStaticMembershipCluster(t *testing.T) {
 	w := installedDeployment(t, mustParseTopology(t, "etcd", threeMemberLayout, etcdSurviveRegionGoal)).withEdit(simulateKubectlInstall)
 	p := w.buildPlan()
-	if len(p.Refusals) > 0 || p.Summary.Disruptive > 0 || !p.Promise.InForce {
+	if len(p.Refusals) > 0 || p.Summary.Disruptive > 0 || !p.Goal.Applies {
 		t.Fatalf("got\n%s", formatPlan(p))
 	}
 	for _, s := range p.Steps {
@@ -69,22 +69,22 @@ func TestAdoptStaticMembershipCluster(t *testing.T) {
 func TestStaticMembershipFaultTolerancePerStep(t *testing.T) {
 	w := installedDeployment(t, mustParseTopology(t, "etcd", threeMemberLayout, etcdSurviveRegionGoal)).withEdit(setImage("B"))
 	p := w.buildPlan()
-	if p.Promise.Failure != regions.FailureRegion || p.Promise.WhileUpdating != regions.FailureNone ||
-		!p.Promise.AtRest.Survives[regions.FailureRegion] {
-		t.Errorf("the survival goal is %+v", p.Promise)
+	if p.Goal.Failure != regions.FailureRegion || p.Goal.WhileUpdating != regions.FailureNone ||
+		!p.Goal.SteadyState.Survives[regions.FailureRegion] {
+		t.Errorf("the survival goal is %+v", p.Goal)
 	}
 	between, disruptive := 0, 0
 	for _, s := range p.Steps {
 		switch {
 		case s.Disruptive():
 			disruptive++
-			if s.Exposure.Survives[regions.FailureNode] || s.Exposure.Slack != 0 {
-				t.Errorf("step %s leaves %s", s.ID, s.Exposure)
+			if s.FaultTolerance.Survives[regions.FailureNode] || s.FaultTolerance.QuorumMargin != 0 {
+				t.Errorf("step %s leaves %s", s.ID, s.FaultTolerance)
 			}
 		case s.Kind == planner.KindSoak || s.Kind == planner.KindHealthCheck:
 			between++
-			if s.Exposure == nil || !s.Exposure.Survives[regions.FailureRegion] {
-				t.Errorf("step %s leaves %v", s.ID, s.Exposure)
+			if s.FaultTolerance == nil || !s.FaultTolerance.Survives[regions.FailureRegion] {
+				t.Errorf("step %s leaves %v", s.ID, s.FaultTolerance)
 			}
 		}
 	}
@@ -179,7 +179,7 @@ func TestStaticMemberWithDeletedPVCIsRefused(t *testing.T) {
 func TestDatabaseIDIsRecordedAfterRepair(t *testing.T) {
 	w := installedDeployment(t, mustParseTopology(t, "etcd", threeMemberLayout, etcdSurviveRegionGoal)).withEdit(setImage("C"))
 	for name, k := range w.clusters {
-		k.state.Record.Database.ClusterID = ""
+		k.state.Stored.Database.ClusterID = ""
 		w.setPoolState(name+"/bank", "template=Z partition=0 pods=Z!")
 	}
 	p := w.buildPlan()
@@ -196,12 +196,12 @@ func TestStaticQuorumCountsEveryMember(t *testing.T) {
 	w := newInterruptedInstall(t, mustParseTopology(t, "etcd", "us: use1*2; west: usw1*2; eu: euw1*1", etcdSurviveRegionGoal), "usw1/names")
 	w.setPoolState("usw1/bank", "pods=A,A~")
 	p := w.buildPlan()
-	if !p.Promise.InForce || p.Promise.Now.Slack != 0 || p.Promise.AtRest.Slack != 2 {
-		t.Errorf("three of five are serving: %+v", p.Promise)
+	if !p.Goal.Applies || p.Goal.Now.QuorumMargin != 0 || p.Goal.SteadyState.QuorumMargin != 2 {
+		t.Errorf("three of five are serving: %+v", p.Goal)
 	}
 	w.setPoolState("usw1/bank", "pods=A~,A~")
-	if p := w.buildPlan(); p.Promise.InForce {
-		t.Errorf("two of five are serving, so there is no quorum: %+v", p.Promise)
+	if p := w.buildPlan(); p.Goal.Applies {
+		t.Errorf("two of five are serving, so there is no quorum: %+v", p.Goal)
 	}
 }
 

@@ -78,7 +78,7 @@ func (c *memberFixture) findMember(replica string) *regions.DatabaseMember {
 // recordMembershipChange records that a run has started a membership change for a replica and its current member.
 func (c *memberFixture) recordMembershipChange(replica string, kind regions.MembershipChangeKind) {
 	id := mustParseReplicaID(c, replica)
-	c.clusters[id.Cluster].state.Record.SetMembershipChange(regions.MembershipChange{
+	c.clusters[id.Cluster].state.Stored.SetMembershipChange(regions.MembershipChange{
 		Replica: id, Kind: kind,
 		Members: c.members.ForReplica(id).IDs(),
 	})
@@ -150,14 +150,14 @@ func TestMembershipChangeSteps(t *testing.T) {
 		"a removal is cancelled": {
 			"cockroachdb", nineReplicaLayout, func(c *memberFixture) {
 				c.recordMembershipChange("use1/bank-2", regions.MemberLeaving)
-				c.findMember("use1/bank-2").Leaving = true
+				c.findMember("use1/bank-2").Removing = true
 			},
 			"recall",
 		},
 		"a removed node is recreated": {
 			"cockroachdb", nineReplicaLayout, func(c *memberFixture) {
 				c.recordMembershipChange("use1/bank-2", regions.MemberLeaving)
-				c.findMember("use1/bank-2").Gone = true
+				c.findMember("use1/bank-2").Removed = true
 			},
 			"remove use1/shrink/bank-2 use1/scale/bank-2",
 		},
@@ -249,12 +249,12 @@ func TestMembershipChangeRefusals(t *testing.T) {
 		},
 		{"no rights on volumes", "volumes-denied", "etcd", func(c *memberFixture) { c.setLayout(threeMemberLayout); c.editInput = denied }},
 		{"nor to replace", "volumes-denied", "cockroachdb", func(c *memberFixture) {
-			c.replace, c.editInput = "use1/bank-0", func(in *planner.Input) { denied(in); in.LeaveClaims = true }
+			c.replace, c.editInput = "use1/bank-0", func(in *planner.Input) { denied(in); in.KeepPVCNames = true }
 		}},
 		{"onto a disk that was given up", "claim-left", "cockroachdb", func(c *memberFixture) {
 			c.setLayout(nineReplicaLayout)
-			c.clusters["use1"].state.Kept = []regions.RetainedVolume{{Claim: "data-bank-2", Replica: mustParseReplicaID(c,
-				"use1/bank-2"), Left: true}}
+			c.clusters["use1"].state.RetainedPVCs = []regions.RetainedVolume{{PVC: "data-bank-2", Replica: mustParseReplicaID(c,
+				"use1/bank-2"), HasReplicaName: true}}
 		}},
 		{"scaled up by hand", "scale-in", "cockroachdb", func(c *memberFixture) {
 			c.setPoolState("use1/bank",
@@ -263,7 +263,7 @@ func TestMembershipChangeRefusals(t *testing.T) {
 		{"no room", "no-room", "cockroachdb", func(c *memberFixture) {
 			c.setLayout(threeMemberLayout, "survive: {failure: none}")
 			c.editInput = func(in *planner.Input) {
-				in.Room.Disks = []dboutput.Disk{
+				in.Headroom.Disks = []dboutput.Disk{
 					{Host: "bank-1.use1.bank.example.com", Used: 9e9}, {Host: "bank-0.use1.bank.example.com", Free: 1e9},
 				}
 			}
@@ -334,7 +334,8 @@ func TestBootstrapRequiresNoPreviousData(t *testing.T) {
 			"A"), editInput: func(*planner.Input) {}}
 		tt.edit(c)
 		p := c.buildCommandPlan()
-		if bootstraps := slices.ContainsFunc(p.Steps, func(s planner.Step) bool { return s.Payload.Founds }); bootstraps != tt.bootstraps {
+		if bootstraps := slices.ContainsFunc(p.Steps,
+			func(s planner.Step) bool { return s.Payload.Bootstraps }); bootstraps != tt.bootstraps {
 			t.Errorf("%s: bootstraps is %t:\n%s", name, bootstraps, formatPlan(p))
 		}
 	}
@@ -344,7 +345,7 @@ func TestSavedPlanRemovesOnlyReviewedMembers(t *testing.T) {
 	c := newMemberFixture(t, "cockroachdb", nineReplicaLayout)
 	saved := planner.Save(c.buildCommandPlan(), c.plannerInput())
 	c.recordMembershipChange("use1/bank-2", regions.MemberLeaving)
-	c.findMember("use1/bank-2").Gone = true
+	c.findMember("use1/bank-2").Removed = true
 	if _, drift := planner.ReplanSaved(saved, c.plannerInput()); len(drift) != 1 || drift[0].Code != "replicas" {
 		t.Errorf("moved: %v", drift)
 	}

@@ -25,7 +25,7 @@ func checkHostNetwork(ps *planState, b *planBuilder) {
 	for _, s := range clusters {
 		startsPods := slices.ContainsFunc(s.pools, ps.startsNewPods)
 		// A rollback of replicas that are all in the host network exposes nothing new.
-		isRollback := ps.GoesBack && s.hasReplicaWithHostNetwork(ps, true) && !s.hasReplicaWithHostNetwork(ps, false)
+		isRollback := ps.IsRollback && s.hasReplicaWithHostNetwork(ps, true) && !s.hasReplicaWithHostNetwork(ps, false)
 		for _, f := range lists.Filter(found, func(f hostnetwork.Finding) bool { return f.Cluster == s.name }) {
 			isWaived := isRollback || f.Code == hostnetwork.CodeTooFewNodes && ps.ExpectNodes
 			switch {
@@ -122,7 +122,7 @@ func refuseBlockedHostNetworkSwitch(ps *planState, b *planBuilder, clusters []*t
 
 // hasAppliedNetworkPolicy reports whether an earlier run has applied the policy of spec.networkPolicy to a cluster.
 func (ps *planState) hasAppliedNetworkPolicy(s *targetCluster) bool {
-	return ps.Topology.Spec.Base == "" && slices.ContainsFunc(s.state.Record.Inventory, func(ref regions.ObjectRef) bool {
+	return ps.Topology.Spec.Base == "" && slices.ContainsFunc(s.state.Stored.Inventory, func(ref regions.ObjectRef) bool {
 		return ref.Kind == "NetworkPolicy" && ref.Name == ps.Topology.Metadata.Name
 	})
 }

@@ -76,7 +76,7 @@ func TestHostNetworkRefusals(t *testing.T) {
 		"update onto a public node":  {image: "B", running: true, desired: true, edit: public, refusal: "public-node-address"},
 		"public node, no pod starts": {image: "A", running: true, desired: true, edit: public, note: "[public-node-address]"},
 		"rollback with a public node": {
-			image: "B", running: true, desired: true, edit: func(in *planner.Input) { public(in); in.GoesBack = true },
+			image: "B", running: true, desired: true, edit: func(in *planner.Input) { public(in); in.IsRollback = true },
 			note: "[public-node-address]",
 		},
 		"too few nodes": {image: "B", running: true, desired: true, edit: loseNode, refusal: "host-network-too-few-nodes"},
@@ -85,7 +85,7 @@ func TestHostNetworkRefusals(t *testing.T) {
 			note: "[host-network-too-few-nodes]",
 		},
 		"switch while the policy exists": {image: "A", desired: true, edit: func(in *planner.Input) {
-			record := &in.Observed[0].State.Record
+			record := &in.Observed[0].State.Stored
 			record.Inventory = append(slices.Clone(record.Inventory), regions.ObjectRef{
 				APIVersion: "networking.k8s.io/v1", Kind: "NetworkPolicy", Namespace: "bank", Name: "bank",
 			})
@@ -125,7 +125,7 @@ func TestSwitchFromHostNetworkKeepsNodeCIDRs(t *testing.T) {
 func TestFailedSwitchToHostNetworkCanBeRolledBack(t *testing.T) {
 	in := hostNetworkInput(t, "A", true, false)
 	in.Topology.Spec.DNS.Publish = []regions.Publisher{{Serve: &regions.ServePublisher{InCluster: &regions.InClusterServe{}}}}
-	in.GoesBack = true
+	in.IsRollback = true
 	for _, o := range in.Observed {
 		for i := range o.State.Pods {
 			o.State.Pods[i].Ready = false

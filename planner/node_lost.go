@@ -59,7 +59,7 @@ func waitsForLostNode(s Step, state regions.ClusterState, id regions.ReplicaID, 
 	case t.Replicas == EffectStops:
 		return isMember && node.MayRunPods() && FindPod(state, id) != nil &&
 			(isTarget || len(s.Payload.Targets) == 0 && s.Cluster == id.Cluster)
-	case t.Gate:
+	case t.IsHealthCheck:
 		return isMember
 	case t.Removes, t.PreparesRemoval:
 		return isTarget && node.MayRunPods()

@@ -33,7 +33,7 @@ func (p *Plan) replicasToReschedule(step Step) []regions.ReplicaID {
 	switch {
 	case step.Payload.Fault == FaultDNS, step.Payload.Fault == FaultAPI:
 		return nil // the pods keep running
-	case step.Traits().Replicas == EffectStops && !p.HasStep(func(t Traits) bool { return t.BringsBack }):
+	case step.Traits().Replicas == EffectStops && !p.HasStep(func(t Traits) bool { return t.RestoresReplicas }):
 		return nil // the evacuated region may have lost its nodes
 	}
 	return step.restartedReplicas()
@@ -66,7 +66,7 @@ func checkSchedulability(ps *planState, b *planBuilder) {
 			switch {
 			case ps.ExpectNodes:
 				b.addNote(fmt.Sprintf("step \"%s\" does not wait for %s, because you passed --expect-nodes", step.Summary, missing))
-			case step.Traits().Calm:
+			case step.Traits().IsPlannedOutage:
 				b.addRefusal(Refusal{
 					Code: "no-node", Step: step.ID, Hint: expectNodesHint,
 					Message: fmt.Sprintf("the drill cannot start, because the pods that it stops might not be rescheduled. Step \"%s\" "+
@@ -91,7 +91,7 @@ func noteUnlistableNodes(ps *planState, b *planBuilder) {
 				return id.Cluster == s.name && ps.isReady(id)
 			})
 		}
-		if slices.Contains(s.state.NotLooked, regions.UnreadNodes) && slices.ContainsFunc(b.plan.Steps, restarts) {
+		if slices.Contains(s.state.Forbidden, regions.UnreadNodes) && slices.ContainsFunc(b.plan.Steps, restarts) {
 			b.addNote(s.name + ": no permission to list nodes, so pods are restarted without checking that they can be rescheduled")
 		}
 	}

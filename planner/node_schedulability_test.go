@@ -51,7 +51,7 @@ func TestPlanNotesUnschedulableReplicas(t *testing.T) {
 			p.Return, p.ReturnUpdated, in.ExpectNodes = none, none, true
 		}, false, true},
 		"listing nodes is forbidden": {func(_ *planner.Input, s *regions.ClusterState, _ *regions.PodState) {
-			s.Nodes, s.NotLooked = nil, []string{regions.UnreadNodes}
+			s.Nodes, s.Forbidden = nil, []string{regions.UnreadNodes}
 		}, false, true},
 	} {
 		var state regions.ClusterState

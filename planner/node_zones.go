@@ -81,7 +81,7 @@ func checkPodZoneLabelEnabled(b *planBuilder, s *targetCluster) {
 
 // alternativeLocalityHint suggests an alternative to podLabel.
 func (s *targetCluster) alternativeLocalityHint() string {
-	if s.state.Record.Exists || len(s.state.StatefulSets) > 0 {
+	if s.state.Stored.Exists || len(s.state.StatefulSets) > 0 {
 		return "set `locality.zone: none` in the topology"
 	}
 	return "set `locality.zone: statefulSetPerZone` in the topology. This setting determines the pod names, so it cannot be changed " +

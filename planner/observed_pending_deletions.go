@@ -61,7 +61,7 @@ func checkPendingDeletions(ps *planState, b *planBuilder, s *targetCluster) {
 
 // DescribeMissingStatefulSet returns "is being deleted" or "is missing" for a StatefulSet that is not in the cluster's state.
 func DescribeMissingStatefulSet(state regions.ClusterState, name string) string {
-	if slices.Contains(state.Ending, name) {
+	if slices.Contains(state.Terminating, name) {
 		return "is being deleted"
 	}
 	return "is missing"
@@ -85,7 +85,7 @@ func deletionTimestamp(o regions.ObjectState) (time.Time, bool) {
 // isStatefulSetTerminating reports whether either of the two reads found the StatefulSet being deleted.
 func isStatefulSetTerminating(state regions.ClusterState, o regions.ObjectState) bool {
 	_, deleted := deletionTimestamp(o)
-	return deleted || slices.Contains(state.Ending, o.Ref.Name)
+	return deleted || slices.Contains(state.Terminating, o.Ref.Name)
 }
 
 // statefulSetReadsDisagree reports whether only one of the two concurrent reads found the StatefulSet.

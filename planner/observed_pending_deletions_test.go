@@ -41,7 +41,7 @@ func TestPlanWaitsForPendingDeletions(t *testing.T) {
 		},
 		"terminating StatefulSet only in the list": {
 			edits: observationEdits(editObjectsOfKind("StatefulSet", func(o *regions.ObjectState) { o.Live = nil }), unlisted,
-				func(o *planner.Observation) { o.State.Ending = []string{"bank"} }),
+				func(o *planner.Observation) { o.State.Terminating = []string{"bank"} }),
 			waits: true, transient: true,
 		},
 		"a Service was deleted just now": {edits: observationEdits(deleted("Service", time.Second)), waits: true, noted: true},
@@ -112,11 +112,11 @@ func TestTerminatingStatefulSetIsNotReportedMissing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			in := newMemberFixture(t, "cockroachdb", nineReplicaLayout).plannerInput()
 			state := &in.Observed[0].State
-			state.StatefulSets, state.Ending = nil, []string{"bank"}
+			state.StatefulSets, state.Terminating = nil, []string{"bank"}
 			for i, pod := range state.Pods {
-				state.Pods[i].Loose = &regions.OrphanedPod{
+				state.Pods[i].Orphaned = &regions.OrphanedPod{
 					Labels: planner.SelectorOf(desiredStatefulSet(in, "use1")),
-					Claims: pvcNamesOfReplica(in, pod.ID),
+					PVCs:   pvcNamesOfReplica(in, pod.ID),
 				}
 			}
 			if !test.pods {

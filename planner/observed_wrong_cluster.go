@@ -65,7 +65,7 @@ func (in Input) conflictingRecordedUID(state regions.ClusterState, states []regi
 		if at < 0 {
 			continue
 		}
-		recorded := states[at].Record.Clusters[state.Cluster]
+		recorded := states[at].Stored.Clusters[state.Cluster]
 		if recorded == "" || recorded == state.UID {
 			continue
 		}
@@ -94,7 +94,7 @@ func (s ClusterUIDMismatch) describeLocation(state regions.ClusterState) string 
 	switch {
 	case len(s.Regions) > 0:
 		nodes = "its nodes are in " + joinWithAnd(s.Regions)
-	case slices.Contains(state.NotLooked, "nodes"):
+	case slices.Contains(state.Forbidden, "nodes"):
 		nodes = "no permission to list its nodes"
 	case len(state.Nodes) == 0:
 		nodes = "it has no nodes"
@@ -142,13 +142,13 @@ func (in Input) recoverySubcommand(cluster string) string {
 
 func describeClusterContents(state regions.ClusterState) string {
 	var out []string
-	if state.Record.Exists {
+	if state.Stored.Exists {
 		out = append(out, "the state ConfigMap")
 	}
 	for _, part := range []struct {
 		n    int
 		noun string
-	}{{len(state.StatefulSets), "StatefulSet"}, {len(state.AllPods()), "pod"}, {len(state.Claims), "PVC"}} {
+	}{{len(state.StatefulSets), "StatefulSet"}, {len(state.AllPods()), "pod"}, {len(state.PVCs), "PVC"}} {
 		if part.n > 0 {
 			out = append(out, texts.Count(part.n, part.noun))
 		}
@@ -179,7 +179,7 @@ func sharedNamespaceRefusals(clusters []regions.Cluster, c regions.Cluster, stat
 // recordsOtherUID reports whether any state ConfigMap has a different UID for the cluster.
 func recordsOtherUID(states []regions.ClusterState, cluster, uid string) bool {
 	for i := range states {
-		if recorded := states[i].Record.Clusters[cluster]; recorded != "" && recorded != uid {
+		if recorded := states[i].Stored.Clusters[cluster]; recorded != "" && recorded != uid {
 			return true
 		}
 	}

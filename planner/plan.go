@@ -24,18 +24,18 @@ type Plan struct {
 	// Digest identifies what was reviewed: the topology, the desired objects and the approved field changes. Addresses and
 	// health are not part of it.
 	Digest   string        `json:"digest"`
-	Promise  SurvivalGoal  `json:"promise"`
+	Goal     SurvivalGoal  `json:"promise"`
 	ReadOnly bool          `json:"read_only,omitempty"` // built without dry runs, so it cannot be applied
 	Clusters []ClusterView `json:"clusters"`
 	// Removal is set if the plan removes replicas or clusters permanently.
 	Removal *Removal `json:"removal,omitempty"`
 	// Profile is set if the profile comes from a directory, unless the plan is empty or runs none of its commands.
 	Profile *ProfileView `json:"profile,omitempty"`
-	// Leavers are the clusters that are being removed because the topology file no longer lists them.
-	Leavers  []RemovedClusterView `json:"leavers,omitempty"`
-	Preamble []string             `json:"preamble,omitempty"` // what a run creates before its first step
-	Steps    []Step               `json:"steps"`
-	Objects  []ObjectChange       `json:"objects"`
+	// RemovedClusters are the clusters that are being removed because the topology file no longer lists them.
+	RemovedClusters []RemovedClusterView `json:"leavers,omitempty"`
+	Preamble        []string             `json:"preamble,omitempty"` // what a run creates before its first step
+	Steps           []Step               `json:"steps"`
+	Objects         []ObjectChange       `json:"objects"`
 	// Defaults are the omitted settings whose defaults the running deployment lacks.
 	Defaults []ChangedDefault `json:"defaults,omitempty"`
 	// Settings are the changes to database settings, in step order.
@@ -61,17 +61,17 @@ type Plan struct {
 	DisksAtRisk []regions.ReplicaID `json:"disks_at_risk,omitempty"`
 	// ToReplace are the members that only `quorate replace` can recover.
 	ToReplace []regions.ReplicaID `json:"to_replace,omitempty"`
-	// Without are the unreachable regions that the user excluded from the lock quorum for this run.
-	Without []string `json:"without,omitempty"`
+	// ExcludedRegions are the unreachable regions that the user excluded from the lock quorum for this run.
+	ExcludedRegions []string `json:"without,omitempty"`
 	// ExpectsNodes is set if no step waits for a schedulable node, because nodes are added on demand.
 	ExpectsNodes bool `json:"expects_nodes,omitempty"`
 	// AcceptsOutage is set if the user accepts that the run leaves the database without a quorum.
 	AcceptsOutage bool `json:"accepts_outage,omitempty"`
-	// Unasked are the topology fields, such as rollout.backupCommand, whose checks were skipped during planning. The run makes them
+	// SkippedFields are the topology fields, such as rollout.backupCommand, whose checks were skipped during planning. The run makes them
 	// first, and is refused if one fails.
-	Unasked []string `json:"unasked,omitempty"`
-	// TakenBack is the run that rolled back the pod templates that this plan re-applies at the user's request.
-	TakenBack string `json:"taken_back,omitempty"`
+	SkippedFields []string `json:"unasked,omitempty"`
+	// RolledBackBy is the run that rolled back the pod templates that this plan re-applies at the user's request.
+	RolledBackBy string `json:"taken_back,omitempty"`
 	// Recovery is set if the plan restores or recovers the database (see BuildRecovery).
 	Recovery *Recovery `json:"recovery,omitempty"`
 	// Discards is set if the plan only deletes retained PVCs (see BuildDeleteRetainedPVCs).
@@ -81,8 +81,8 @@ type Plan struct {
 	// Destroys is set if the plan removes the deployment from its clusters (see BuildDestroy).
 	Destroys bool    `json:"destroys,omitempty"`
 	Summary  Summary `json:"summary"`
-	// Outlook estimates the run. It is nil if the plan is empty or refused.
-	Outlook *RunEstimate `json:"outlook,omitempty"`
+	// Estimate estimates the run. It is nil if the plan is empty or refused.
+	Estimate *RunEstimate `json:"outlook,omitempty"`
 	// Request is what the plan was built for. It is nil in a plan that was decoded, which the engine then cannot build again.
 	Request Request `json:"-"`
 }
@@ -94,9 +94,9 @@ func (p *Plan) Empty() bool { return len(p.Steps) == 0 && len(p.Refusals) == 0 }
 type SurvivalGoal struct {
 	Failure       regions.Failure        `json:"failure"`
 	WhileUpdating regions.Failure        `json:"while_updating"`
-	InForce       bool                   `json:"in_force"` // false before the installation; see Plan.Lifecycle
-	Basis         string                 `json:"basis"`    // declared | live: the source of the zones and nodes
-	AtRest        regions.FaultTolerance `json:"at_rest"`  // with every replica ready
+	Applies       bool                   `json:"in_force"` // false before the installation; see Plan.Lifecycle
+	Source        string                 `json:"basis"`    // declared | live: the source of the zones and nodes
+	SteadyState   regions.FaultTolerance `json:"at_rest"`  // with every replica ready
 	Now           regions.FaultTolerance `json:"now"`      // without the replicas that are down or unreachable
 	// Replication has the database's distinct replication rules, weakest first, which determine the steps' fault tolerance. If it is
 	// empty, survive.voters applies.

@@ -61,8 +61,9 @@ func (ps *planState) newPlanBuilder() *planBuilder {
 		plan: &Plan{
 			FormatVersion: FormatVersion, Deployment: t.Metadata.Name,
 			Steps: []Step{}, Objects: []ObjectChange{},
-			DNS: DNSChanges{Zone: t.Spec.DNS.Zone, Changes: []dns.Change{}}, Without: ps.Without, ExpectsNodes: ps.ExpectNodes,
-			DisksAtRisk: ps.replicasWithVolumeAtRisk(), AssumedSafe: ps.AssumeSafe,
+			DNS: DNSChanges{Zone: t.Spec.DNS.Zone, Changes: []dns.Change{}}, ExcludedRegions: ps.ExcludedRegions,
+			ExpectsNodes: ps.ExpectNodes,
+			DisksAtRisk:  ps.replicasWithVolumeAtRisk(), AssumedSafe: ps.AssumeSafe,
 		},
 	}
 	b.initSurvivalGoal(ps)
@@ -136,7 +137,7 @@ func (b *planBuilder) chainDisruption(s Step) {
 // withFaultTolerance returns the step with the fault tolerance that remains while its replicas are down.
 func (b *planBuilder) withFaultTolerance(s Step) Step {
 	tolerance := b.members.FaultTolerance(s.Disrupts...)
-	s.Exposure = &tolerance
+	s.FaultTolerance = &tolerance
 	return s
 }
 

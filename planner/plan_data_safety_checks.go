@@ -120,10 +120,10 @@ func checkUnreadableResources(ps *planState, b *planBuilder, s *targetCluster) {
 		regions.UnreadPVAffinity:      "PVs, so each volume is assumed to be in the availability zone of its pod",
 		regions.UnreadOtherNamespaces: "state ConfigMaps in other namespaces",
 	}
-	for _, what := range state.NotLooked {
+	for _, what := range state.Forbidden {
 		b.addNote(fmt.Sprintf("%s: missing permission to read %s", s.name, cmp.Or(descriptions[what], what)))
 	}
-	if ps.stage.IsInstalled() || state.Record.Exists || !slices.Contains(state.NotLooked, regions.UnreadOtherNamespaces) ||
+	if ps.stage.IsInstalled() || state.Stored.Exists || !slices.Contains(state.Forbidden, regions.UnreadOtherNamespaces) ||
 		ps.hasUnavailableCluster() {
 		return
 	}

@@ -32,7 +32,7 @@ func TestUnsupportedScaleDownIsRefused(t *testing.T) {
 			smallerEast(w, "1")
 		}},
 		{"a volume far above", func(w *fakeDeployment) {
-			w.clusters["use1"].state.Claims = []regions.PVCState{{Name: "data-bank-6", Phase: "Lost"}}
+			w.clusters["use1"].state.PVCs = []regions.PVCState{{Name: "data-bank-6", Phase: "Lost"}}
 		}},
 		{"scaled out by hand", func(w *fakeDeployment) { w.setPoolState("use1/bank", "replicas=4 pods=A,A,A,A managers=kubectl") }},
 	} {
@@ -55,7 +55,7 @@ func TestPVCsOfSimilarlyNamedPoolAreIgnored(t *testing.T) {
 	}
 	delete(w.clusters["use1"].statefulSets, "big-bank")
 	for _, pvc := range []string{"data-big-bank-0", "data-big-bank-1", "data-big-bank-2"} {
-		w.clusters["use1"].state.Claims = append(w.clusters["use1"].state.Claims, regions.PVCState{Name: pvc, Phase: "Bound"})
+		w.clusters["use1"].state.PVCs = append(w.clusters["use1"].state.PVCs, regions.PVCState{Name: pvc, Phase: "Bound"})
 	}
 	p := w.buildPlan()
 	golden.Assert(t, formatNotesAndRefusals(p), "notes-longer-pool-name.golden")
@@ -65,7 +65,7 @@ func TestPVCsOfSimilarlyNamedPoolAreIgnored(t *testing.T) {
 func wipeCluster(cluster string) func(*fakeDeployment) {
 	return func(w *fakeDeployment) {
 		k := w.clusters[cluster]
-		k.state.Record, k.statefulSets, k.objects = regions.StateConfigMap{}, map[string]*fakeStatefulSet{},
+		k.state.Stored, k.statefulSets, k.objects = regions.StateConfigMap{}, map[string]*fakeStatefulSet{},
 			map[regions.ObjectRef]map[string]any{}
 	}
 }
@@ -87,7 +87,7 @@ func TestWipedRegionIsRestoredBeforeUpdate(t *testing.T) {
 	}; len(stepIDs) != 9 || !slices.Equal(stepIDs[:4], want) {
 		t.Errorf("replicas move in the order %v", stepIDs)
 	}
-	if e := p.Promise.AtRest; !e.Survives[regions.FailureRegion] {
+	if e := p.Goal.SteadyState; !e.Survives[regions.FailureRegion] {
 		t.Errorf("in steady state, with all replicas up: %s", e)
 	}
 	w.runPlan(p)
@@ -105,8 +105,8 @@ func TestNewRegionIsNotTreatedAsWiped(t *testing.T) {
 func newInterruptedInit(t *testing.T) *fakeDeployment {
 	return newInterruptedInstall(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal),
 		"euw1/names").withEdit(func(w *fakeDeployment) {
-		w.clusters["usw1"].state.Record.Database.IntentRun = "run-7"
-		w.clusters["usw1"].state.Record.Database.IntentReplica = "use1/bank-0"
+		w.clusters["usw1"].state.Stored.Database.IntentRun = "run-7"
+		w.clusters["usw1"].state.Stored.Database.IntentReplica = "use1/bank-0"
 	})
 }
 
@@ -142,7 +142,7 @@ func TestUnparsableServerVersion(t *testing.T) {
 
 func TestUnreadableResourcesBlockOnlyFirstInstall(t *testing.T) {
 	denyReads := func(w *fakeDeployment) {
-		w.clusters["use1"].state.NotLooked = []string{"nodes", regions.UnreadOtherNamespaces}
+		w.clusters["use1"].state.Forbidden = []string{"nodes", regions.UnreadOtherNamespaces}
 	}
 	topology := mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal)
 	p := installedDeployment(t, topology).withEdit(denyReads).buildPlan()
@@ -157,7 +157,7 @@ func TestUnreadableResourcesBlockOnlyFirstInstall(t *testing.T) {
 		t.Errorf("already recorded in this namespace: %v", p.Refusals)
 	}
 	p = newFakeDeployment(t, topology,
-		"A").withEdit(func(w *fakeDeployment) { w.clusters["use1"].state.NotLooked = []string{"nodes"} }).buildPlan()
+		"A").withEdit(func(w *fakeDeployment) { w.clusters["use1"].state.Forbidden = []string{"nodes"} }).buildPlan()
 	if len(p.Refusals) > 0 {
 		t.Errorf("nodes should not matter: %v", p.Refusals)
 	}
@@ -170,7 +170,7 @@ func TestWrongClusterDetection(t *testing.T) {
 		return regions.StateConfigMap{Exists: true, Clusters: pins}
 	}
 	states := []regions.ClusterState{
-		{Cluster: "euw1", UID: "eu", Record: record(map[string]string{"use1": "us", "usw1": "west", "euw1": "eu"})},
+		{Cluster: "euw1", UID: "eu", Stored: record(map[string]string{"use1": "us", "usw1": "west", "euw1": "eu"})},
 		{Cluster: "usw1", UID: "eu"},
 		{Cluster: "use1", UID: "us"},
 	}
@@ -178,7 +178,7 @@ func TestWrongClusterDetection(t *testing.T) {
 	if len(got) != 1 || got[0].Cluster != "usw1" || got[0].Code != "wrong-cluster" || !strings.Contains(got[0].Message, "UID west") {
 		t.Errorf("wrong clusters: %v", got)
 	}
-	states[0].Record = regions.StateConfigMap{}
+	states[0].Stored = regions.StateConfigMap{}
 	if got := planner.WrongClusters(topology, states); len(got) != 1 || !strings.Contains(got[0].Message, `"usw1" and "euw1"`) {
 		t.Errorf("wrong clusters: %v", got)
 	}

@@ -48,7 +48,7 @@ func (p *Plan) IrreversibleEffects() []string {
 func (p *Plan) EvacuatedReplicas() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, s := range p.Steps {
-		if t := s.Traits(); t.Replicas == EffectStops && t.Calm {
+		if t := s.Traits(); t.Replicas == EffectStops && t.IsPlannedOutage {
 			out = append(out, s.Payload.Targets...)
 		}
 	}
@@ -63,7 +63,7 @@ func (p *Plan) ResizesVolumesIn(cluster string) bool {
 // RBACMode returns the mode of `quorate rbac` that grants what the plan needs.
 func (p *Plan) RBACMode() string {
 	for _, s := range p.Steps {
-		if mode := s.Traits().Rights; mode != "" {
+		if mode := s.Traits().RBACMode; mode != "" {
 			return mode
 		}
 	}

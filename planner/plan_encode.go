@@ -59,10 +59,10 @@ func validateSteps(steps []Step) error {
 			return fmt.Errorf("more than one step has the ID %q", s.ID)
 		case !slices.Contains(Kinds(), s.Kind):
 			return fmt.Errorf("step %q has unknown kind %q", s.ID, s.Kind)
-		case s.Disruptive() && s.Exposure == nil:
+		case s.Disruptive() && s.FaultTolerance == nil:
 			return fmt.Errorf("step %q is missing the \"exposure\" field (the fault tolerance during the step), which every step that "+
 				"stops replicas requires", s.ID)
-		case s.Exposure != nil && !s.Disruptive() && s.Traits().Replicas != EffectChecks && !s.Traits().Counts:
+		case s.FaultTolerance != nil && !s.Disruptive() && s.Traits().Replicas != EffectChecks && !s.Traits().Counts:
 			return fmt.Errorf("step %q (kind %q) has an unexpected \"exposure\" field (the fault tolerance during a step that stops "+
 				"replicas)", s.ID, s.Kind)
 		}

@@ -57,7 +57,7 @@ const defaultStartupTime = 30 * time.Second
 // healthQueryTime is how long the queries of a health check take, excluding the interval between them.
 const healthQueryTime = time.Second
 
-// estimateRun sets Plan.Outlook for a plan that can run.
+// estimateRun sets Plan.Estimate for a plan that can run.
 func estimateRun(ps *planState, b *planBuilder) {
 	if len(b.plan.Steps) == 0 || len(b.plan.Refusals) > 0 {
 		return
@@ -65,7 +65,7 @@ func estimateRun(ps *planState, b *planBuilder) {
 	noteRemovalEffects(ps, b)
 	start, measured := ps.medianStartupTime()
 	length := b.plan.estimateDuration(start, measured, nil, nil)
-	b.plan.Outlook = &RunEstimate{Length: length, Waits: ps.expectedWaits(b.plan, length), Undo: ps.undoInstructions(b.plan)}
+	b.plan.Estimate = &RunEstimate{Length: length, Waits: ps.expectedWaits(b.plan, length), Undo: ps.undoInstructions(b.plan)}
 }
 
 // medianStartupTime measures the running replicas. It uses the median and ignores values above rollout.timeout, because a replica that lost
@@ -88,10 +88,10 @@ func (ps *planState) medianStartupTime() (time.Duration, bool) {
 // EstimateRemaining estimates the rest of a run, from the IDs of its finished steps and the time that each running step has taken so far.
 // It returns the zero value if the plan has no estimate.
 func (p *Plan) EstimateRemaining(finished map[string]bool, running map[string]time.Duration) DurationEstimate {
-	if p.Outlook == nil {
+	if p.Estimate == nil {
 		return DurationEstimate{}
 	}
-	return p.estimateDuration(time.Duration(p.Outlook.Length.Start)*time.Second, p.Outlook.Length.Seen, finished, running)
+	return p.estimateDuration(time.Duration(p.Estimate.Length.Start)*time.Second, p.Estimate.Length.Seen, finished, running)
 }
 
 // estimateDuration sums the step durations along the critical path. A rehearsal gives about the same result (tested in planner/simulator),
@@ -146,7 +146,7 @@ func (p *Plan) estimateStepDuration(s Step, start time.Duration) (duration time.
 		return start / 2, true // becoming ready takes the other half
 	case t.Replicas == EffectChecks && p.Lifecycle().IsNew():
 		return 0, false // all replicas become ready together after the initialisation
-	case s.Disruptive(), t.Replicas == EffectAdds, t.Replicas == EffectStops, t.Whole, t.KeepsDisks:
+	case s.Disruptive(), t.Replicas == EffectAdds, t.Replicas == EffectStops, t.LeavesReady, t.KeepsDisks:
 		return start, true
 	}
 	return 0, false
@@ -155,7 +155,7 @@ func (p *Plan) estimateStepDuration(s Step, start time.Duration) (duration time.
 // declaredDuration returns the duration of a health check, a soak or a fault, and false for other steps.
 func (s Step) declaredDuration() (time.Duration, bool) {
 	declared, err := time.ParseDuration(s.Payload.Duration)
-	if s.Traits().Gate {
+	if s.Traits().IsHealthCheck {
 		return declared + healthQueryTime, err == nil
 	}
 	return declared, err == nil && s.Traits().Hook == ""
@@ -220,7 +220,7 @@ func (ps *planState) maintenanceWindowWait(p *Plan, length DurationEstimate) *Ex
 func (ps *planState) needsApprovalOrWindow(p *Plan, s Step) bool {
 	t := s.Traits()
 	switch {
-	case ps.GoesBack, p.Lifecycle().IsNew(), t.Calm, s.Payload.Missing, s.Payload.Together:
+	case ps.IsRollback, p.Lifecycle().IsNew(), t.IsPlannedOutage, s.Payload.Missing, s.Payload.Together:
 		return false
 	case s.Payload.Replaces:
 		return slices.ContainsFunc(s.Disrupts, ps.isReady)

@@ -18,12 +18,12 @@ func TestUndoInstructions(t *testing.T) {
 	in := w.buildInput()
 	undo := func(p *planner.Plan) planner.Undo {
 		t.Helper()
-		assert.Assert(t, p.Outlook != nil, "%v %v", p.Refusals, p.Notes)
-		return p.Outlook.Undo
+		assert.Assert(t, p.Estimate != nil, "%v %v", p.Refusals, p.Notes)
+		return p.Estimate.Undo
 	}
 	assert.DeepEqual(t, undo(newFakeDeployment(t, topology, "A").buildPlan()), planner.Undo{Command: "quorate destroy --delete-data bank"})
 	withPVCs := newFakeDeployment(t, topology, "A").buildInput()
-	withPVCs.Observed[0].State.Claims = []regions.PVCState{{Name: "data-bank-0", Phase: "Bound"}}
+	withPVCs.Observed[0].State.PVCs = []regions.PVCState{{Name: "data-bank-0", Phase: "Bound"}}
 	assert.DeepEqual(t, undo(planner.Build(withPVCs)), planner.Undo{Command: "quorate destroy"}) // earlier data exists
 	assert.DeepEqual(t, undo(planner.BuildRestart(in, planner.Restart{})), planner.Undo{})
 	evacuation := planner.BuildEvacuate(in, planner.Evacuation{Region: "us"})
@@ -50,9 +50,9 @@ func TestUndoInstructions(t *testing.T) {
 		Command: "quorate apply",
 		First:   "restore the previous values in the topology",
 	})
-	in.GoesBack = true
+	in.IsRollback = true
 	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{Command: "quorate apply --reapply"})
-	in.GoesBack = false
+	in.IsRollback = false
 	recordSuccessfulRun(t, in)
 	assert.DeepEqual(t, undo(planner.Build(in)), planner.Undo{Command: "quorate rollback", Within: "72h"})
 }
@@ -65,14 +65,14 @@ func TestUndoInstructionsForScaling(t *testing.T) {
 	in := scaledUp.buildInput()
 	in.Now = time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
 	recordSuccessfulRun(t, in)
-	assert.DeepEqual(t, planner.Build(in).Outlook.Undo, planner.Undo{Command: "quorate rollback"})
+	assert.DeepEqual(t, planner.Build(in).Estimate.Undo, planner.Undo{Command: "quorate rollback"})
 	in.Profile.Members.PreRemove = nil
-	assert.Equal(t, len(planner.Build(in).Outlook.Undo.Final), 1)
+	assert.Equal(t, len(planner.Build(in).Estimate.Undo.Final), 1)
 
 	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal, "rollout: {approve: [us, eu]}"))
 	w.setPoolState("use1/bank", "replicas=4 partition=4 claims=4 pods=A,A,A,A")
 	w.setPoolState("euw1/bank", "replicas=4 partition=4 claims=4 pods=A,A,A,A")
-	estimate := w.buildPlan().Outlook
+	estimate := w.buildPlan().Estimate
 	assert.Equal(t, len(estimate.Undo.Final), 1)
 	assert.Equal(t, len(estimate.Length.Open), 1)
 	assert.DeepEqual(t, estimate.Waits, []planner.ExpectedWait{
@@ -95,7 +95,7 @@ func TestEtcdMinorUpgradeIsIrreversible(t *testing.T) {
 		in := w.buildInput()
 		in.Now = time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
 		recordSuccessfulRun(t, in)
-		assert.DeepEqual(t, planner.Build(in).Outlook.Undo, want)
+		assert.DeepEqual(t, planner.Build(in).Estimate.Undo, want)
 	}
 }
 
@@ -106,12 +106,13 @@ func recordSuccessfulRun(t *testing.T, in planner.Input) {
 	topologies, err := topologies.WithTopology("kind: Topology\n")
 	assert.NilError(t, err)
 	runs, err := regions.RunHistory("").WithRun(regions.RunRecord{
-		ID: "20260301T100000Z-000000", Started: in.Now.Add(-time.Hour), Ended: in.Now, Outcome: regions.OutcomeDone, Sets: "others",
-		Topology: regions.TopologyID("kind: Topology\n"),
+		ID: "20260301T100000Z-000000", Started: in.Now.Add(-time.Hour), Ended: in.Now, Outcome: regions.OutcomeDone,
+		StatefulSetsDigest: "others",
+		Topology:           regions.TopologyID("kind: Topology\n"),
 	})
 	assert.NilError(t, err)
 	for i := range in.Observed {
-		in.Observed[i].State.Record.Runs, in.Observed[i].State.Record.Topologies = runs, topologies
+		in.Observed[i].State.Stored.Runs, in.Observed[i].State.Stored.Topologies = runs, topologies
 	}
 }
 
@@ -125,8 +126,8 @@ func TestExpectedWaits(t *testing.T) {
 		t.Helper()
 		in.Now = at
 		p := planner.Build(in)
-		assert.Assert(t, p.Outlook != nil, "%v", p.Refusals)
-		return p.Outlook.Waits
+		assert.Assert(t, p.Estimate != nil, "%v", p.Refusals)
+		return p.Estimate.Waits
 	}
 	day := func(hour, minute int) time.Time { return time.Date(2026, 3, 2, hour, minute, 0, 0, time.UTC) }
 	approval := planner.ExpectedWait{For: planner.AwaitApproval, Place: "us"}
@@ -137,9 +138,9 @@ func TestExpectedWaits(t *testing.T) {
 	assert.DeepEqual(t, waits(in, day(22, 1)), []planner.ExpectedWait{approval})
 	assert.DeepEqual(t, waits(in, day(22, 58)), []planner.ExpectedWait{{For: planner.AwaitWindow, Closes: day(23, 0)}, approval})
 	for i := range in.Observed {
-		in.Observed[i].State.Record.Control.Pause = &regions.Pause{On: true, By: "jane", At: day(9, 0)}
+		in.Observed[i].State.Stored.Control.Pause = &regions.Pause{On: true, By: "jane", At: day(9, 0)}
 	}
-	in.GoesBack = true // a rollback waits only for the pause
+	in.IsRollback = true // a rollback waits only for the pause
 	paused := waits(in, day(12, 0))
 	assert.Equal(t, len(paused), 1)
 	assert.Equal(t, paused[0].For, planner.AwaitResume)
@@ -151,7 +152,7 @@ func TestStartupTimeEstimate(t *testing.T) {
 	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.image = "B"
 	in := w.buildInput()
-	assert.Equal(t, planner.Build(in).Outlook.Length.Seen, false)
+	assert.Equal(t, planner.Build(in).Estimate.Length.Seen, false)
 	created := time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC)
 	for i := range in.Observed {
 		for j := range in.Observed[i].State.Pods {
@@ -162,7 +163,7 @@ func TestStartupTimeEstimate(t *testing.T) {
 			}
 		}
 	}
-	length := planner.Build(in).Outlook.Length
+	length := planner.Build(in).Estimate.Length
 	assert.Equal(t, length.Seen, true)
 	assert.Equal(t, length.Start, 50)
 }

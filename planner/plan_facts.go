@@ -16,7 +16,7 @@ import (
 // withServiceEvidence adds what shows that a database without a finished installation cannot be serving.
 func (ps *planState) withServiceEvidence(e lifecycle.Evidence) lifecycle.Evidence {
 	if e.IsComplete = !ps.hasUnavailableCluster(); e.IsComplete {
-		isOurs := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Exists })
+		isOurs := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Stored.Exists })
 		e.LacksMajority, e.AwaitsInit = !ps.isMajorityRunning(), ps.awaitsInitCommand()
 		e.ReportsNoQuorum = isOurs && ps.possibleQuorumReason() == ""
 	}
@@ -28,14 +28,14 @@ func (ps *planState) withServiceEvidence(e lifecycle.Evidence) lifecycle.Evidenc
 func (ps *planState) awaitsInitCommand() bool {
 	mayHaveData := func(s regions.ClusterState) bool {
 		return slices.ContainsFunc(s.MemberPods(), func(pod regions.PodState) bool {
-			return !s.Record.Exists || slices.ContainsFunc(replicaPVCs(s, pod.ID), func(pvc regions.PVCState) bool {
-				return pvc.Created.Before(s.Record.Created) || !wasProvisionedEmpty(pvc)
+			return !s.Stored.Exists || slices.ContainsFunc(replicaPVCs(s, pod.ID), func(pvc regions.PVCState) bool {
+				return pvc.Created.Before(s.Stored.Created) || !wasProvisionedEmpty(pvc)
 			})
 		})
 	}
 	run, replica := ps.recordedInitAttempt()
 	return ps.Profile.Hooks.Init != nil && run+replica == "" && !slices.ContainsFunc(ps.clusterStates, mayHaveData) &&
-		!slices.ContainsFunc(ps.Quorum, func(s dboutput.QuorumStatus) bool { return s.Serves })
+		!slices.ContainsFunc(ps.Quorum, func(s dboutput.QuorumStatus) bool { return s.HasQuorumRead })
 }
 
 // wasProvisionedEmpty needs no permission to read PVs: provisioners name a new PV after the UID of its PVC.
@@ -48,14 +48,14 @@ func (ps *planState) isMajorityRunning() bool {
 	return 2*len(lists.Filter(members, func(m regions.Member) bool { return !ps.isStopped(m.ID) })) > len(members)
 }
 
-// Lifecycle returns the database's stage when the plan was built. A decoded plan has no Stage, and stores only Promise.InForce.
+// Lifecycle returns the database's stage when the plan was built. A decoded plan has no Stage, and stores only Goal.Applies.
 func (p *Plan) Lifecycle() lifecycle.Stage {
 	switch {
 	case p.Stage != lifecycle.Unknown:
 		return p.Stage
-	case p.Promise.InForce:
+	case p.Goal.Applies:
 		return lifecycle.Unknown
-	case p.Promise.Basis != "": // decoded: the planner has found its steps safe
+	case p.Goal.Source != "": // decoded: the planner has found its steps safe
 		return lifecycle.CannotServe
 	}
 	return lifecycle.MayServe
@@ -64,8 +64,9 @@ func (p *Plan) Lifecycle() lifecycle.Stage {
 // DisruptionOf returns the facts about a step as they were when the plan was built.
 func (p *Plan) DisruptionOf(s Step) disruption.Facts {
 	return disruption.Facts{
-		Stage: p.Lifecycle(), ReadReplica: s.Payload.ReadReplica, Planned: s.Traits().Calm, AcceptsOutage: s.Payload.AcceptsOutage,
-		Harmless: !s.Disruptive(), Sick: s.Payload.Repairs, Down: s.Disruptive() && len(lists.Difference(s.Disrupts, p.Down)) == 0,
+		Stage: p.Lifecycle(), ReadReplica: s.Payload.ReadReplica, Planned: s.Traits().IsPlannedOutage,
+		AcceptsOutage: s.Payload.AcceptsOutage,
+		Harmless:      !s.Disruptive(), Sick: s.Payload.Repairs, Down: s.Disruptive() && len(lists.Difference(s.Disrupts, p.Down)) == 0,
 	}
 }
 

@@ -24,8 +24,8 @@ func TestLifecycleOfPlansFromGoPrograms(t *testing.T) {
 		"a literal that sets InForce": {lifecycle.Unknown, true, false, lifecycle.Unknown},
 	} {
 		p := Plan{Stage: c.stage}
-		if p.Promise.InForce = c.inForce; c.isBuilt {
-			p.Promise.Basis = "voters"
+		if p.Goal.Applies = c.inForce; c.isBuilt {
+			p.Goal.Source = "voters"
 		}
 		assert.Equal(t, p.Lifecycle(), c.want, name)
 	}

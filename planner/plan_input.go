@@ -32,20 +32,20 @@ type Input struct {
 	ForceManagers []string
 	// Replication has the replication rules that the database reported (see ReadReplication), if any.
 	Replication []regions.ReplicationRule
-	// Placing is the progress of data placement across regions, or nil if it was not queried (see PlacementQuery).
-	Placing *regions.RangePlacement
+	// Placement is the progress of data placement across regions, or nil if it was not queried (see PlacementQuery).
+	Placement *regions.RangePlacement
 	// UserSecrets describes the user-managed Secrets of an adopted database before a multi-region expansion.
-	OwnSecrets UserSecrets
-	// Obstacles are the upgrade blockers that the database reported, as sentences (see UpgradeBlockerQueries).
-	Obstacles []string
+	UserSecrets UserSecrets
+	// UpgradeBlockers are the upgrade blockers that the database reported, as sentences (see UpgradeBlockerQueries).
+	UpgradeBlockers []string
 	// Rotation is the requested certificate rotation. If it is empty, only certificates that are due are issued.
 	Rotation Rotation
 	// CA is set if the plan depends on the CA (see NeedsCAStatus).
 	CA CA
 	// NewCA allows a new CA if only the database's volumes remain.
 	NewCA bool
-	// Without has the regions that the user excluded from the lock quorum for this run.
-	Without []string
+	// ExcludedRegions has the regions that the user excluded from the lock quorum for this run.
+	ExcludedRegions []string
 	// Returns has the regions whose evacuation is ignored, because the plan evacuates or restores them.
 	Returns []string
 	// Rebuilt has the clusters that the user declared rebuilt, each with the UID that the user was shown. An empty UID stands for the
@@ -57,10 +57,10 @@ type Input struct {
 	CleanUp, DropTombstones []string
 	// FileTopology is the topology with the tombstoned clusters that the file lists, if they were taken out of Topology.
 	FileTopology *regions.Topology
-	// Again allows pod templates that were rolled back to be re-applied.
-	Again bool
-	// GoesBack is set if the plan is a rollback.
-	GoesBack bool
+	// Reapply allows pod templates that were rolled back to be re-applied.
+	Reapply bool
+	// IsRollback is set if the plan is a rollback.
+	IsRollback bool
 	// KeepsDefaults is set if another command builds the plan of an apply. It leaves changed defaults and restarts for fixes pending.
 	KeepsDefaults bool
 	// DefaultsDeferredBy is why an apply leaves the pod templates with the values in Topology.Installed.
@@ -69,18 +69,18 @@ type Input struct {
 	EarlierDigests []string
 	// ExpectNodes allows restarting replicas that no existing node could schedule.
 	ExpectNodes bool
-	// LoseDisk is the replica that the user asked to restart with an empty volume, if any. The plan then does nothing else.
-	LoseDisk regions.ReplicaID
+	// DiscardVolume is the replica that the user asked to restart with an empty volume, if any. The plan then does nothing else.
+	DiscardVolume regions.ReplicaID
 	// VolumesDenied are the clusters in which the user may not modify PVs, if the plan retains volumes (see ReplicasToRemove).
 	VolumesDenied []string
-	// LeaveClaims allows retained PVCs to keep their names where they cannot be renamed.
-	LeaveClaims bool
-	// Offers has the results of the storage checks in clusters whose volumes change (see VolumesToCheck).
-	Offers map[string]regions.ExpansionPrecheck
-	// NewDisks updates the volumeClaimTemplates without expanding any PVC, in preparation for `quorate replace --all`.
-	NewDisks bool
-	// RestartToGrow allows restarting replicas whose CSI driver does not support online expansion.
-	RestartToGrow bool
+	// KeepPVCNames allows retained PVCs to keep their names where they cannot be renamed.
+	KeepPVCNames bool
+	// ExpansionPrechecks has the results of the storage checks in clusters whose volumes change (see VolumesToCheck).
+	ExpansionPrechecks map[string]regions.ExpansionPrecheck
+	// NewVolumesOnly updates the volumeClaimTemplates without expanding any PVC, in preparation for `quorate replace --all`.
+	NewVolumesOnly bool
+	// RestartToExpand allows restarting replicas whose CSI driver does not support online expansion.
+	RestartToExpand bool
 	// AllowRemoval are the clusters from which the user allows replicas to be removed under scale-in protection.
 	AllowRemoval []string
 	// PromptsForRemoval is set if the caller prompts for the other clusters (Removal.Unconfirmed), so that the plan is not refused.
@@ -110,20 +110,20 @@ type Input struct {
 	Prechecks map[string]regions.Precheck
 	// DataVersion is the version of the database's data, such as 26.2, if it was queried (see DataVersionQuery).
 	DataVersion string
-	// Space has the members' data sizes according to a majority of clusters, if they were queried (see DataSizeQuery).
-	Space []dboutput.QuotaUsage
+	// QuotaUsage has the members' data sizes according to a majority of clusters, if they were queried (see DataSizeQuery).
+	QuotaUsage []dboutput.QuotaUsage
 	// Hashes has the ready members' hashes of their data, if they were queried.
 	Hashes map[regions.ReplicaID]string
 	// Backup describes the latest backup, if rollout.requireBackup is set.
 	Backup Backup
-	// Former has the pod templates of the recorded topology. They are needed to recreate a missing StatefulSet if no ControllerRevision
-	// remains (see NeedsPreviousTemplates).
-	Former PodTemplates
-	// FormerUntried is set if the templates in Former are not known to have worked. Replicas without a pod are then not recreated from
-	// them.
-	FormerUntried bool
-	// Room describes the database's disk usage and load, if a region is evacuated or replicas are removed.
-	Room Headroom
+	// PreviousTemplates has the pod templates of the recorded topology. They are needed to recreate a missing StatefulSet if no
+	// ControllerRevision remains (see NeedsPreviousTemplates).
+	PreviousTemplates PodTemplates
+	// PreviousWasIncomplete is set if the templates in PreviousTemplates are not known to have worked. Replicas without a pod are then not
+	// recreated from them.
+	PreviousWasIncomplete bool
+	// Headroom describes the database's disk usage and load, if a region is evacuated or replicas are removed.
+	Headroom Headroom
 	// RemovalCheck is the result of the database's dry run, if members are removed or replaced (CheckRemoval).
 	RemovalCheck RemovalCheck
 	// Quorum has the replicas' quorum reports, if they were queried (see ReplicasToQueryForQuorum).

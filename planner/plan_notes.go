@@ -95,7 +95,7 @@ func noteDeletedObjects(ps *planState, b *planBuilder, s *targetCluster) {
 	}
 	var gone []string
 	for _, o := range s.objects {
-		known := slices.ContainsFunc(s.state.Record.Inventory,
+		known := slices.ContainsFunc(s.state.Stored.Inventory,
 			func(ref regions.ObjectRef) bool { return sameObjectNamespaceOptional(ref, o.Ref) })
 		if o.Live == nil && known && ps.stage.IsInstalled() && !o.Ref.IsBuiltinKind("StatefulSet") {
 			gone = append(gone, o.Ref.String())

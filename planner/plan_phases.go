@@ -23,7 +23,7 @@ func buildApplyRequest(in Input, request applyRequest, appliesDatabaseSettings b
 	if ps.stage.IsInstalled() {
 		steps = existingDatabasePasses()
 	}
-	if in.LoseDisk != (regions.ReplicaID{}) {
+	if in.DiscardVolume != (regions.ReplicaID{}) {
 		return runPlanningPasses(ps, applyRequest{}, []planningPass{restartWithEmptyVolume})
 	}
 	ps.approvesProfile, ps.appliesDatabaseSettings, ps.restoreSource = true, appliesDatabaseSettings, request.Restore

@@ -138,9 +138,9 @@ func TestUpdateStepsTolerateZoneLoss(t *testing.T) {
 			continue
 		}
 		n++
-		e := s.Exposure
-		if !e.Survives["node"] || !e.Survives["zone"] || e.Survives["region"] || len(e.Survives) != 3 || e.Slack != 1 {
-			t.Errorf("step %s leaves %v, quorum margin %d", s.ID, e.Survives, e.Slack)
+		e := s.FaultTolerance
+		if !e.Survives["node"] || !e.Survives["zone"] || e.Survives["region"] || len(e.Survives) != 3 || e.QuorumMargin != 1 {
+			t.Errorf("step %s leaves %v, quorum margin %d", s.ID, e.Survives, e.QuorumMargin)
 		}
 	}
 	if n != 9 || p.Summary.Disruptive != 9 {

@@ -65,7 +65,7 @@ func TestRefusalHints(t *testing.T) {
 func newUnrecordedInstall(t *testing.T) *fakeDeployment {
 	w := installedDeployment(t, mustParseTopology(t, "generic", nineReplicaLayout))
 	for name, k := range w.clusters {
-		k.state.Record.Database.Installed = "" // the run crashed before recording it
+		k.state.Stored.Database.Installed = "" // the run crashed before recording it
 		w.setPoolState(name+"/bank", "pods=A~,A~,A~")
 	}
 	return w

@@ -51,7 +51,7 @@ func TestTopologyContradictingRecordedStateIsRefused(t *testing.T) {
 		{
 			"namespace changed", "dropped-namespace", "use1",
 			func(w *fakeDeployment) {
-				w.clusters["use1"].state.Record = regions.StateConfigMap{}
+				w.clusters["use1"].state.Stored = regions.StateConfigMap{}
 				w.clusters["use1"].state.ElsewhereNamespaces = []string{"money"}
 			},
 		},
@@ -59,15 +59,15 @@ func TestTopologyContradictingRecordedStateIsRefused(t *testing.T) {
 			"context of another cluster", "wrong-cluster", "use1",
 			func(w *fakeDeployment) {
 				w.clusters["use1"].state.UID = "stranger"
-				w.clusters["use1"].state.Record = regions.StateConfigMap{}
-				w.clusters["usw1"].state.Record = regions.StateConfigMap{}
+				w.clusters["use1"].state.Stored = regions.StateConfigMap{}
+				w.clusters["usw1"].state.Stored = regions.StateConfigMap{}
 			},
 		},
 		{
 			"two contexts of one cluster", "wrong-cluster", "usw1",
 			func(w *fakeDeployment) {
 				for _, k := range w.clusters {
-					k.state.Record = regions.StateConfigMap{}
+					k.state.Stored = regions.StateConfigMap{}
 				}
 				w.clusters["usw1"].state.UID = "uid-use1"
 			},
@@ -76,15 +76,15 @@ func TestTopologyContradictingRecordedStateIsRefused(t *testing.T) {
 			"zone changed", "zone-changed", "use1",
 			func(w *fakeDeployment) {
 				for _, c := range w.clusters {
-					c.state.Record.Database.Zone = "" // otherwise the majority would override it
+					c.state.Stored.Database.Zone = "" // otherwise the majority would override it
 				}
-				w.clusters["use1"].state.Record.Database.Zone = "old.example.com"
+				w.clusters["use1"].state.Stored.Database.Zone = "old.example.com"
 			},
 		},
 		{
 			"another deployment in the namespace", "other-deployment", "use1",
 			func(w *fakeDeployment) {
-				w.clusters["use1"].state.Record = regions.StateConfigMap{}
+				w.clusters["use1"].state.Stored = regions.StateConfigMap{}
 				w.clusters["use1"].state.Neighbours = []regions.ColocatedDeployment{
 					{Deployment: "money", Namespace: "bank"}, {Deployment: "shop", Namespace: "shop", Zone: "shop.example.com"},
 				}
@@ -93,7 +93,7 @@ func TestTopologyContradictingRecordedStateIsRefused(t *testing.T) {
 		{
 			"another deployment with the zone", "other-deployment", "use1",
 			func(w *fakeDeployment) {
-				w.clusters["use1"].state.Record = regions.StateConfigMap{}
+				w.clusters["use1"].state.Stored = regions.StateConfigMap{}
 				w.clusters["use1"].state.Neighbours = []regions.ColocatedDeployment{{
 					Deployment: "money", Namespace: "money", Zone: w.topology.Spec.DNS.Zone,
 				}}
@@ -183,7 +183,7 @@ func assertRefusals(t *testing.T, file string, tests []refusalTestCase) {
 
 func addToInventory(cluster string, ref regions.ObjectRef) func(*fakeDeployment) {
 	return func(w *fakeDeployment) {
-		record := &w.clusters[cluster].state.Record
+		record := &w.clusters[cluster].state.Stored
 		record.Inventory = append(record.Inventory, ref)
 	}
 }
@@ -196,10 +196,10 @@ func TestHarmlessAnomaliesAreNotRefused(t *testing.T) {
 	tests := map[string]func(w *fakeDeployment){
 		"provider's version": func(w *fakeDeployment) { w.clusters["use1"].state.ServerVersion = "v1.35.0-gke.100" },
 		"one state ConfigMap lists another cluster": func(w *fakeDeployment) {
-			w.clusters["use1"].state.Record.Clusters["gone"] = "uid"
+			w.clusters["use1"].state.Stored.Clusters["gone"] = "uid"
 		},
 		"one state ConfigMap has another DNS zone": func(w *fakeDeployment) {
-			w.clusters["use1"].state.Record.Database.Zone = "evil.example.com"
+			w.clusters["use1"].state.Stored.Database.Zone = "evil.example.com"
 		},
 		"unknown version":                  func(w *fakeDeployment) { w.clusters["use1"].state.ServerVersion = "" },
 		"nodes cannot be listed":           func(w *fakeDeployment) { w.clusters["use1"].state.Nodes = nil },
@@ -220,9 +220,9 @@ func TestHarmlessAnomaliesAreNotRefused(t *testing.T) {
 }
 
 func recordOldAPIVersion(w *fakeDeployment) {
-	for i, ref := range w.clusters["use1"].state.Record.Inventory {
+	for i, ref := range w.clusters["use1"].state.Stored.Inventory {
 		if ref.Kind == "PodDisruptionBudget" {
-			w.clusters["use1"].state.Record.Inventory[i].APIVersion = "policy/v1beta1"
+			w.clusters["use1"].state.Stored.Inventory[i].APIVersion = "policy/v1beta1"
 		}
 	}
 }

@@ -20,14 +20,14 @@ func TestIndependentRefusalsAreListedTogether(t *testing.T) {
 	}{
 		"a replacement": {func(t *testing.T) *planner.Plan {
 			c := newMemberFixture(t, "cockroachdb", nineReplicaLayout)
-			c.replace, c.editInput = "euw1/bank-0", func(in *planner.Input) { denyPVs(in); in.LeaveClaims = true }
+			c.replace, c.editInput = "euw1/bank-0", func(in *planner.Input) { denyPVs(in); in.KeepPVCNames = true }
 			c.recordMembershipChange("use1/bank-1", regions.MemberBeingReplaced)
 			return c.buildCommandPlan()
 		}, []string{"members-moving", "volumes-denied"}},
 		"a replacement that is never possible": {func(t *testing.T) *planner.Plan {
 			c := newMemberFixture(t, "etcd", fiveReplicaLayout)
 			c.replace, c.topology.Spec.Membership = "euw1/bank-0", "static"
-			c.editInput = func(in *planner.Input) { denyPVs(in); in.LeaveClaims = true }
+			c.editInput = func(in *planner.Input) { denyPVs(in); in.KeepPVCNames = true }
 			return c.buildCommandPlan()
 		}, []string{"static-members"}},
 		"a sync": {func(t *testing.T) *planner.Plan {

@@ -61,8 +61,8 @@ func planScenarios(t *testing.T) map[string]func() *fakeDeployment {
 		"install-init-unrecorded": func() *fakeDeployment {
 			return newInterruptedInstall(t, baseline(), "init").withEdit(func(w *fakeDeployment) {
 				for _, k := range w.clusters {
-					k.state.Record.Database.ClusterID = ""
-					k.state.Record.Database.IntentReplica = "use1/bank-0"
+					k.state.Stored.Database.ClusterID = ""
+					k.state.Stored.Database.IntentReplica = "use1/bank-0"
 				}
 			})
 		},
@@ -191,7 +191,7 @@ func addEdgeCaseScenarios(t *testing.T, all map[string]func() *fakeDeployment) {
 	// The live state matches the topology, but the final health check never passed.
 	all["unverified"] = func() *fakeDeployment {
 		return baseline().withEdit(func(w *fakeDeployment) {
-			w.clusters["usw1"].state.Record.Database.Unverified = "20261105T040302Z-abcdef"
+			w.clusters["usw1"].state.Stored.Database.Unverified = "20261105T040302Z-abcdef"
 		})
 	}
 	all["scale-out-slots"] = func() *fakeDeployment {
@@ -240,7 +240,7 @@ func scaleToLayout(t *testing.T, layout string) func(*fakeDeployment) {
 // simulateKubectlInstall makes the deployment look as if kubectl apply -k had installed it.
 func simulateKubectlInstall(w *fakeDeployment) {
 	for name, k := range w.clusters {
-		k.state.Record, k.coOwners = regions.StateConfigMap{}, []string{"kubectl"}
+		k.state.Stored, k.coOwners = regions.StateConfigMap{}, []string{"kubectl"}
 		for pool := range k.statefulSets {
 			w.setPoolState(name+"/"+pool, "partition=0 managers=kubectl")
 		}
@@ -251,6 +251,6 @@ func simulateKubectlInstall(w *fakeDeployment) {
 func (w *fakeDeployment) addLeftoverPVCs(cluster string, n int) {
 	k := w.clusters[cluster]
 	for i := range n {
-		k.state.Claims = append(k.state.Claims, regions.PVCState{Name: fmt.Sprintf("data-bank-%d", i), Phase: "Bound"})
+		k.state.PVCs = append(k.state.PVCs, regions.PVCState{Name: fmt.Sprintf("data-bank-%d", i), Phase: "Bound"})
 	}
 }

@@ -108,9 +108,9 @@ func formatPlan(p *planner.Plan) string {
 		}
 		switch {
 		case s.Disruptive():
-			fmt.Fprintf(&b, " disrupts %v, %s", s.Disrupts, s.Exposure)
-		case s.Exposure != nil:
-			fmt.Fprintf(&b, ", %s", s.Exposure)
+			fmt.Fprintf(&b, " disrupts %v, %s", s.Disrupts, s.FaultTolerance)
+		case s.FaultTolerance != nil:
+			fmt.Fprintf(&b, ", %s", s.FaultTolerance)
 		}
 		fmt.Fprintf(&b, "\n    %s", s.Summary)
 		if s.Why != "" {
@@ -129,7 +129,7 @@ func formatPlan(p *planner.Plan) string {
 	}
 	b.WriteString(formatNotesAndRefusals(p))
 	fmt.Fprintf(&b, "promise: %s, while updating %s, in force %v, %s; at rest %s\n",
-		p.Promise.Failure, p.Promise.WhileUpdating, p.Promise.InForce, p.Promise.Basis, p.Promise.AtRest)
+		p.Goal.Failure, p.Goal.WhileUpdating, p.Goal.Applies, p.Goal.Source, p.Goal.SteadyState)
 	fmt.Fprintf(&b, "%+v\n", p.Summary)
 	return b.String()
 }

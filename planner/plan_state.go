@@ -46,7 +46,7 @@ type planState struct {
 
 func newPlanState(in Input) *planState {
 	// The caller may already have done this for its own output; the call is idempotent.
-	in.Observed = MajorityView(in.Topology, in.Without, in.Observed)
+	in.Observed = MajorityView(in.Topology, in.ExcludedRegions, in.Observed)
 	full := in.Topology
 	removed, in := findRemovedClusters(in)
 	ps := &planState{Input: in, clusterStates: in.availableStates(), seeds: SeedReplicas(in), removedClusters: removed, fullTopology: full}
@@ -99,7 +99,7 @@ func (ps *planState) isReady(id regions.ReplicaID) bool { return ps.observe(id).
 // ConfigMap that has them. Both are empty if there was no attempt.
 func (ps *planState) recordedInitAttempt() (run, replica string) {
 	for _, s := range ps.clusterStates {
-		if database := s.Record.Database; database.IntentRun != "" || database.IntentReplica != "" {
+		if database := s.Stored.Database; database.IntentRun != "" || database.IntentReplica != "" {
 			return database.IntentRun, database.IntentReplica
 		}
 	}

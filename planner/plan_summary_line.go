@@ -84,7 +84,7 @@ func (p *Plan) describeDNSTokens() string {
 func (p *Plan) countReplacedReplicas() int {
 	ids := map[regions.ReplicaID]bool{}
 	for _, s := range p.Steps {
-		if s.Traits().News == regions.ChangeReplaced && len(s.Payload.Targets) > 0 {
+		if s.Traits().HistoryChange == regions.ChangeReplaced && len(s.Payload.Targets) > 0 {
 			ids[s.Payload.Targets[0]] = true
 		}
 	}
@@ -123,7 +123,7 @@ func (p *Plan) describeRestarts() string {
 // countStoppedReplicas also returns the verb for the summary line, such as "terminate".
 func (p *Plan) countStoppedReplicas() (n int, verb string) {
 	for _, s := range p.Steps {
-		if end := s.Traits().End; end != "" {
+		if end := s.Traits().StopVerb; end != "" {
 			n, verb = n+len(s.Payload.Targets), end
 		}
 	}

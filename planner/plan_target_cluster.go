@@ -35,12 +35,12 @@ func newTargetCluster(ps *planState, c regions.Cluster) *targetCluster {
 	s := &targetCluster{
 		name: c.Name, region: ps.Topology.RegionOf(c.Name), spec: c, desired: ps.Desired[c.Name],
 		state: observed.State, objects: observed.Objects, observation: observed, unavailable: ps.unavailableReason(observed),
-		beingRemoved: c.Leaves,
+		beingRemoved: c.IsBeingRemoved,
 	}
 	if s.isUnavailable() {
 		s.state, s.objects = regions.ClusterState{Cluster: c.Name}, nil
 	}
-	if ps.GoesBack {
+	if ps.IsRollback {
 		s.keepLivePVCTemplates()
 	}
 	s.emptied = regions.IsClusterEmptied(ps.Topology, c.Name, ps.clusterStates) && !s.hasNoListedMembers(ps)
@@ -81,7 +81,7 @@ func (s *targetCluster) desiredRefs() []regions.ObjectRef {
 func (s *targetCluster) objectsDroppedFromOverlay() []regions.ObjectRef {
 	desired := s.desiredRefs()
 	var out []regions.ObjectRef
-	for _, ref := range s.state.Record.Inventory {
+	for _, ref := range s.state.Stored.Inventory {
 		if !slices.ContainsFunc(desired, func(other regions.ObjectRef) bool { return sameObject(other, ref) }) {
 			out = append(out, ref)
 		}

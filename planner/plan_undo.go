@@ -76,7 +76,7 @@ func (ps *planState) undoOfSteps(p *Plan) Undo {
 	_, evacuates := names[undoEvacuate]
 	_, restores := names[undoRegionRestore]
 	switch {
-	case evacuates && restores, p.HasStep(func(t Traits) bool { return t.BringsBack && t.Whole }):
+	case evacuates && restores, p.HasStep(func(t Traits) bool { return t.RestoresReplicas && t.LeavesReady }):
 		return Undo{} // a drill reverts itself
 	case !p.Destroys && (p.Lifecycle().IsNew() || ps.hasNoStatefulSets()):
 		return ps.undoInstallation(p)
@@ -95,7 +95,7 @@ func (ps *planState) hasNoStatefulSets() bool {
 
 // undoInstallation suggests deleting the data only if there was certainly none before: no PVC and no unavailable cluster.
 func (ps *planState) undoInstallation(p *Plan) Undo {
-	hasPVCs := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return len(s.Claims) > 0 })
+	hasPVCs := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return len(s.PVCs) > 0 })
 	if !p.Lifecycle().IsNew() || hasPVCs || ps.hasUnavailableCluster() {
 		return Undo{Command: undoReinstall}
 	}
@@ -132,7 +132,7 @@ func (ps *planState) undoWithCommand(p *Plan, command string) Undo {
 	if command != undoUpdate {
 		return Undo{Command: command}
 	}
-	if ps.GoesBack {
+	if ps.IsRollback {
 		return Undo{Command: "quorate apply --reapply"}
 	}
 	if why := ps.irreversibleUpgradeReason(); why != "" {
@@ -170,7 +170,7 @@ func (ps *planState) recreatesDeletedObject(p *Plan, o ObjectChange) bool {
 	return o.Action == ActionCreate && (slices.ContainsFunc(p.Steps, func(s Step) bool {
 		return s.Cluster == o.Cluster && s.Payload.Missing
 	}) || slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
-		return s.Cluster == o.Cluster && slices.Contains(s.Record.Inventory, o.Object)
+		return s.Cluster == o.Cluster && slices.Contains(s.Stored.Inventory, o.Object)
 	}))
 }
 

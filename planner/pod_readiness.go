@@ -52,9 +52,9 @@ func describeReadinessBlocker(state regions.ClusterState, id regions.ReplicaID, 
 
 func describeAbsentStatefulSet(state regions.ClusterState, id regions.ReplicaID) string {
 	switch pod := FindPod(state, id); {
-	case slices.Contains(state.Ending, id.Pool):
+	case slices.Contains(state.Terminating, id.Pool):
 		return "is being deleted"
-	case pod != nil && pod.Loose != nil && pod.Loose.Owner == "":
+	case pod != nil && pod.Orphaned != nil && pod.Orphaned.Owner == "":
 		return "is missing, and the pod is orphaned: run `quorate apply` to recreate the StatefulSet without restarting its pods"
 	}
 	return "does not exist"
@@ -87,7 +87,7 @@ func describePendingEvents(state regions.ClusterState, r replicas.Replica, forma
 	if event := r.PendingEvent(); event != "" {
 		text = "; " + format(event)
 	}
-	for _, c := range state.Claims {
+	for _, c := range state.PVCs {
 		if c.Event != "" && regions.IsPVCOfReplica(state, c, r.ID) {
 			text += "; PVC " + c.Name + " is Pending: " + format(c.Event)
 		}
@@ -101,7 +101,7 @@ func PodWaitingReason(pod regions.PodState) string {
 }
 
 func findUnboundPVC(state regions.ClusterState, id regions.ReplicaID) string {
-	for _, c := range state.Claims {
+	for _, c := range state.PVCs {
 		if regions.IsPVCOfReplica(state, c, id) && c.Phase != "Bound" {
 			return c.Name
 		}
@@ -147,7 +147,7 @@ func ExpectedReplicas(state regions.ClusterState) []regions.ReplicaID {
 		}
 	}
 	for _, pod := range state.AllPods() {
-		if pod.Loose != nil && FindStatefulSet(state, pod.ID.Pool) == nil && replicas.Of(state, pod.ID).IsLive() {
+		if pod.Orphaned != nil && FindStatefulSet(state, pod.ID.Pool) == nil && replicas.Of(state, pod.ID).IsLive() {
 			out = append(out, pod.ID)
 		}
 	}

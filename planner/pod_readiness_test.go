@@ -19,8 +19,8 @@ func TestReadinessBlocker(t *testing.T) {
 			StatefulSets: []regions.StatefulSetState{{
 				Name: "bank", Generation: 3, ObservedGeneration: 3, Replicas: 2, AvailableReplicas: 1, ReadyReplicas: 1,
 			}},
-			Pods:   []regions.PodState{{ID: id, Phase: "Running", Ready: true, IPs: []string{"10.0.0.1"}}},
-			Claims: []regions.PVCState{{Name: "data-bank-1", Phase: "Bound"}, {Name: "data-bank-11", Phase: "Pending"}},
+			Pods: []regions.PodState{{ID: id, Phase: "Running", Ready: true, IPs: []string{"10.0.0.1"}}},
+			PVCs: []regions.PVCState{{Name: "data-bank-1", Phase: "Bound"}, {Name: "data-bank-11", Phase: "Pending"}},
 		}
 	}
 	tests := []struct {
@@ -48,7 +48,7 @@ func TestReadinessBlocker(t *testing.T) {
 		{"pending", func(s *regions.ClusterState) { s.Pods[0].Phase = "Pending" }},
 		{"pending, with Events", func(s *regions.ClusterState) {
 			s.Pods[0].Phase, s.Pods[0].Event = "Pending", "FailedScheduling: a\nb"
-			s.Claims[0].Event, s.Claims[1].Event = "ProvisioningFailed: too small", "another replica's"
+			s.PVCs[0].Event, s.PVCs[1].Event = "ProvisioningFailed: too small", "another replica's"
 		}},
 		{"cannot start", func(s *regions.ClusterState) {
 			s.Pods[0].Waiting, s.Pods[0].StartFailure.Reason = "CrashLoopBackOff", "container db: StartError"
@@ -56,13 +56,13 @@ func TestReadinessBlocker(t *testing.T) {
 		{"failed", func(s *regions.ClusterState) { s.Pods[0].Phase = "Failed" }},
 		{"no address", func(s *regions.ClusterState) { s.Pods[0].IPs = nil }},
 		{"not ready", func(s *regions.ClusterState) { s.Pods[0].Ready = false }},
-		{"claim not bound", func(s *regions.ClusterState) { s.Claims[0].Phase = "Pending" }},
+		{"claim not bound", func(s *regions.ClusterState) { s.PVCs[0].Phase = "Pending" }},
 		{"not available", func(s *regions.ClusterState) {
 			s.StatefulSets[0].MinReadySeconds, s.StatefulSets[0].AvailableReplicas = 30, 0
 		}},
 		{"another set's claim", func(s *regions.ClusterState) {
 			s.StatefulSets = append(s.StatefulSets, regions.StatefulSetState{Name: "old-bank"})
-			s.Claims = append(s.Claims, regions.PVCState{Name: "data-old-bank-1", Phase: "Pending"})
+			s.PVCs = append(s.PVCs, regions.PVCState{Name: "data-old-bank-1", Phase: "Pending"})
 		}},
 	}
 	var out strings.Builder

@@ -39,7 +39,7 @@ func (c StaleConfig) String() string {
 // RecordedStaleConfig returns the objects that earlier runs changed, for the pods that have not been recreated since.
 func RecordedStaleConfig(states []regions.ClusterState) []StaleConfig {
 	return collectStaleConfig(states, func(state regions.ClusterState, pod regions.PodState) []regions.ConfigUse {
-		return state.Record.StaleConfig.ObjectsOf(pod)
+		return state.Stored.StaleConfig.ObjectsOf(pod)
 	})
 }
 
@@ -90,7 +90,7 @@ func noteStaleConfig(ps *planState, b *planBuilder) {
 		if restarted[pod.ID] {
 			return nil
 		}
-		return regions.MergeConfigUses(state.Record.StaleConfig.ObjectsOf(pod), changed[state.Cluster][pod.ID.Pool])
+		return regions.MergeConfigUses(state.Stored.StaleConfig.ObjectsOf(pod), changed[state.Cluster][pod.ID.Pool])
 	})
 	for _, stale := range b.plan.StaleConfig {
 		b.addNote(stale.String() + " [stale-config]")

@@ -54,8 +54,8 @@ func retentionStorageChanges(pvcs []regions.PVCState) []storageChange {
 // storageAddedByStep returns the effect of a step that expands a PVC or adds replicas.
 func (ps *planState) storageAddedByStep(plan *Plan, s *targetCluster, step Step) []storageChange {
 	var out []storageChange
-	for _, pvc := range s.state.Claims {
-		if more := regions.QuantityBytes(step.Payload.Size) - regions.QuantityBytes(pvc.Size); pvc.Name == step.Payload.Claim && more > 0 {
+	for _, pvc := range s.state.PVCs {
+		if more := regions.QuantityBytes(step.Payload.Size) - regions.QuantityBytes(pvc.Size); pvc.Name == step.Payload.PVC && more > 0 {
 			out = append(out, storageChange{pvc.Class, more, 0})
 		}
 	}

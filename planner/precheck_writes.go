@@ -10,7 +10,7 @@ import (
 // NeedsPrecheck reports whether the plan for an apply may remove a member, discard a volume or delete a StatefulSet.
 func NeedsPrecheck(in Input) bool {
 	ps := newPlanState(in).withMembershipChanges()
-	return len(ps.replicasToRemove())+len(ps.removedClusters) > 0 || in.RestartToGrow || in.LoseDisk != regions.ReplicaID{} ||
+	return len(ps.replicasToRemove())+len(ps.removedClusters) > 0 || in.RestartToExpand || in.DiscardVolume != regions.ReplicaID{} ||
 		slices.ContainsFunc(ps.everyPool(), (*pool).pvcTemplatesDiffer)
 }
 
@@ -64,7 +64,7 @@ func (ps *planState) plannedWrites(plan *Plan, s *targetCluster) []regions.Plann
 			scale.Replicas = *payload.Replicas
 			out = append(out, scale)
 		}
-		if t.Replicas == EffectRestarts && (t.KeepsDisks || t.Orphans || payload.LoseDisk) {
+		if t.Replicas == EffectRestarts && (t.KeepsDisks || t.Orphans || payload.DiscardVolume) {
 			out = append(out, plannedWrite(regions.WriteDelete, s.objectRef("v1", "Pod", payload.Targets[0].Pod())))
 		}
 		out = append(out, ps.volumeWrites(s, step)...)
@@ -106,8 +106,8 @@ func pvRetentionWrites(s *targetCluster, pvcs []regions.PVCState) []regions.Plan
 		}
 		if hasVolume(pvc) {
 			retained := plannedWrite(regions.WriteRetainedPVC, s.pvcRef(regions.RetainedVolumeRef{
-				Claim: pvc.Name,
-				UID:   pvc.UID,
+				PVC: pvc.Name,
+				UID: pvc.UID,
 			}.RetainedPVCName()))
 			retained.Volume = pvc.Volume
 			out = append(out, reclaimPolicyWrite(pvc.Volume, regions.ReclaimRetain), retained)
@@ -118,8 +118,8 @@ func pvRetentionWrites(s *targetCluster, pvcs []regions.PVCState) []regions.Plan
 
 // volumeDeletionWrites returns the writes that delete a volume: a retained PV first gets its original reclaim policy back.
 func volumeDeletionWrites(s *targetCluster, volume VolumeToDelete) []regions.PlannedWrite {
-	out := []regions.PlannedWrite{plannedWrite(regions.WriteDelete, s.pvcRef(volume.Claim))}
-	for _, retained := range slices.Concat(s.state.Kept, s.state.Retained) {
+	out := []regions.PlannedWrite{plannedWrite(regions.WriteDelete, s.pvcRef(volume.PVC))}
+	for _, retained := range slices.Concat(s.state.RetainedPVCs, s.state.Retained) {
 		if retained.Volume == volume.Volume && retained.Reclaim != "" && retained.Reclaim != regions.ReclaimRetain {
 			return append(out, reclaimPolicyWrite(volume.Volume, retained.Reclaim))
 		}
@@ -136,12 +136,12 @@ func reclaimPolicyWrite(volume, policy string) regions.PlannedWrite {
 func hasVolume(pvc regions.PVCState) bool { return pvc.Volume != "" && !pvc.IsLost() }
 
 func replicaPVCs(state regions.ClusterState, id regions.ReplicaID) []regions.PVCState {
-	return slices.DeleteFunc(slices.Clone(state.Claims), func(c regions.PVCState) bool { return !regions.IsPVCOfReplica(state, c, id) })
+	return slices.DeleteFunc(slices.Clone(state.PVCs), func(c regions.PVCState) bool { return !regions.IsPVCOfReplica(state, c, id) })
 }
 
 // pvcsRetainedBy returns the PVCs that a step deletes while it retains their PVs.
 func (ps *planState) pvcsRetainedBy(step Step) []regions.PVCState {
-	if !step.Traits().KeepsDisks || step.Payload.LeaveClaims {
+	if !step.Traits().KeepsDisks || step.Payload.KeepPVCNames {
 		return nil
 	}
 	id := step.Payload.Targets[0]
@@ -166,7 +166,7 @@ func (ps *planState) pvcsCreatedBy(step Step) []map[string]any {
 		template, _ := item.(map[string]any)
 		name := fieldText(template, "metadata.name") + "-" + r.id().Pod()
 		named := func(c regions.PVCState) bool { return c.Name == name }
-		if slices.ContainsFunc(s.state.Claims, named) && !slices.ContainsFunc(discarded, named) {
+		if slices.ContainsFunc(s.state.PVCs, named) && !slices.ContainsFunc(discarded, named) {
 			continue // the new PVC exists already
 		}
 		given, _ := template["metadata"].(map[string]any)

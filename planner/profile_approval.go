@@ -20,7 +20,7 @@ func BuildProfileApproval(in Input) *Plan {
 	ps.approvesProfile = true
 	plan := runPlanningPasses(ps, profileApprovalRequest{}, []planningPass{refuseApprovalBeforeInstallation})
 	for i := range plan.Steps {
-		plan.Steps[i].Payload.Asked = true
+		plan.Steps[i].Payload.IsRequested = true
 	}
 	return plan
 }
@@ -34,7 +34,7 @@ func refuseApprovalBeforeInstallation(ps *planState, b *planBuilder) {
 	}
 }
 
-func hasStateConfigMap(s regions.ClusterState) bool { return s.Record.Exists }
+func hasStateConfigMap(s regions.ClusterState) bool { return s.Stored.Exists }
 
 // planProfileApproval describes a directory profile, and adds the steps that record its digest in the clusters that lack it.
 func planProfileApproval(ps *planState, b *planBuilder) {
@@ -44,7 +44,7 @@ func planProfileApproval(ps *planState, b *planBuilder) {
 		return
 	}
 	pending := lists.Filter(ps.clusters, func(s *targetCluster) bool {
-		return !s.isUnavailable() && !s.state.Record.Profile.Approves(profile)
+		return !s.isUnavailable() && !s.state.Stored.Profile.Approves(profile)
 	})
 	addProfileApprovalSteps(b, pending)
 	if !p.Empty() {
@@ -60,7 +60,7 @@ func addProfileApprovalSteps(b *planBuilder, pending []*targetCluster) {
 	var existing, created []string
 	for _, s := range pending {
 		switch {
-		case s.state.Record.Exists:
+		case s.state.Stored.Exists:
 			existing = append(existing, s.name)
 		case slices.ContainsFunc(b.plan.Steps, func(step Step) bool { return step.Cluster == s.name && step.Traits().Overlay }):
 			created = append(created, s.name)
@@ -100,7 +100,7 @@ func refuseSkippedProfileQueries(p *Plan, in Input) {
 	// `quorate profile approve` cannot help a cluster that has lost its state ConfigMap, and the other clusters answer the queries.
 	isManaged := slices.ContainsFunc(states, hasStateConfigMap)
 	skipped := lists.Filter(states, func(s regions.ClusterState) bool {
-		return slices.Contains(in.QueriesSkippedIn, s.Cluster) && (s.Record.Exists || !isManaged)
+		return slices.Contains(in.QueriesSkippedIn, s.Cluster) && (s.Stored.Exists || !isManaged)
 	})
 	if len(skipped) == 0 {
 		return
@@ -111,7 +111,7 @@ func refuseSkippedProfileQueries(p *Plan, in Input) {
 		hint = "first apply a topology that restarts, adds and removes no replica, such as the one that `quorate adopt` writes, with " +
 			"this profile. That run approves the profile"
 	}
-	p.Refusals, p.Outlook = slices.Insert(p.Refusals, 0, Refusal{
+	p.Refusals, p.Estimate = slices.Insert(p.Refusals, 0, Refusal{
 		Code: codeProfileNotApproved, Cluster: skipped[0].Cluster, Hint: hint,
 		Message: fmt.Sprintf("this plan depends on database queries that did not run, because profile %s is new or has changed in %s",
 			texts.SafeValue(p.Profile.Path),
@@ -122,14 +122,14 @@ func refuseSkippedProfileQueries(p *Plan, in Input) {
 // dependsOnDatabaseQueries reports whether a missing query result could make the plan unsafe, or be the reason for its refusals.
 func dependsOnDatabaseQueries(p *Plan) bool {
 	return len(p.Refusals)+len(p.Held)+len(p.Settings) > 0 || p.HasStep(func(t Traits) bool {
-		return t.Replicas != "" && t.Replicas != EffectChecks || t.Final != "" || t.News == regions.ChangeLeader
+		return t.Replicas != "" && t.Replicas != EffectChecks || t.Final != "" || t.HistoryChange == regions.ChangeLeader
 	})
 }
 
 // profileApprovalDrift reports the clusters that have lost their approval since the plan was saved. The saved plan does not show the
 // commands that it would approve there.
 func (s *SavedPlan) profileApprovalDrift(in Input, fresh *Plan) []Drift {
-	if in.Profile.Digest() != s.Basis.Profile {
+	if in.Profile.Digest() != s.Baseline.Profile {
 		return nil // a changed profile is reported elsewhere
 	}
 	unreviewed := lists.Difference(fresh.ClustersApprovingProfile(), s.ClustersApprovingProfile())

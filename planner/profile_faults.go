@@ -23,9 +23,9 @@ func checkProfileFaults(ps *planState, b *planBuilder) {
 	for i, f := range profile.Faults {
 		text := texts.SafeLine(fmt.Sprintf("%s: %s: %s", profile.FaultLocations[i], f.Path, f.Message))
 		isApproved := slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
-			return approvesFault(s.Record.Profile, profile, f)
+			return approvesFault(s.Stored.Profile, profile, f)
 		})
-		if f.Certain && !isApproved && !ps.GoesBack && !ps.restoring {
+		if f.Certain && !isApproved && !ps.IsRollback && !ps.restoring {
 			b.addRefusal(Refusal{Code: f.Code, Message: text, Hint: f.Hint})
 		} else {
 			b.addNote(fmt.Sprintf("%s; %s [%s]", text, f.Hint, f.Code))

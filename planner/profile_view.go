@@ -38,7 +38,7 @@ type MissingCapability struct {
 
 func (ps *planState) describeProfile(pending []*targetCluster) *ProfileView {
 	profile := ps.Topology.ProfileSource
-	approvals := lists.Map(pending, func(s *targetCluster) *regions.ProfileApproval { return s.state.Record.Profile })
+	approvals := lists.Map(pending, func(s *targetCluster) *regions.ProfileApproval { return s.state.Stored.Profile })
 	return &ProfileView{
 		Path: ps.Topology.Spec.Profile, Digest: profile.Digest,
 		ApproveIn: lists.Map(pending, func(s *targetCluster) string { return s.name }),

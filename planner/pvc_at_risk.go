@@ -89,14 +89,14 @@ func (p *pool) hasVolumeAtRisk() bool {
 func refuseVolumeLoss(ps *planState, b *planBuilder) {
 	affected := ps.clustersLosingVolumes(b.plan)
 	// such a step takes many replicas down, and needs all of them healthy
-	needsSteadyState := b.plan.HasStep(func(t Traits) bool { return t.Calm })
+	needsSteadyState := b.plan.HasStep(func(t Traits) bool { return t.IsPlannedOutage })
 	for _, s := range ps.clusters {
 		ids := slices.DeleteFunc(s.replicasWithVolumeAtRisk(), func(id regions.ReplicaID) bool {
 			// An unfinished replacement has deleted this PVC, and the plan names the command that finishes it.
 			return b.plan.retainsVolumeOf(id) || slices.Contains(b.plan.ToReplace, id) && !affected[s.name] && !needsSteadyState
 		})
 		switch {
-		case len(ids) == 0 || ps.LoseDisk != (regions.ReplicaID{}) || b.plan.Destroys:
+		case len(ids) == 0 || ps.DiscardVolume != (regions.ReplicaID{}) || b.plan.Destroys:
 		case affected[s.name] || needsSteadyState:
 			b.addRefusal(Refusal{
 				Code: codeVolumeAtRisk, Cluster: s.name, Message: "cannot run this plan, because it would terminate pods whose volumes " +
@@ -114,7 +114,7 @@ func refuseVolumeLoss(ps *planState, b *planBuilder) {
 func (ps *planState) clustersLosingVolumes(plan *Plan) map[string]bool {
 	clusters := map[string]bool{}
 	for _, step := range plan.Steps {
-		if plan.Lifecycle().IsNew() || step.Payload.LoseDisk || step.Payload.Replaces {
+		if plan.Lifecycle().IsNew() || step.Payload.DiscardVolume || step.Payload.Replaces {
 			continue
 		}
 		for _, id := range step.Disrupts {
@@ -219,7 +219,7 @@ func findLostPVC(state regions.ClusterState, id regions.ReplicaID) string {
 // IsRetainedByMembershipChange reports whether an unfinished scale-down or replacement accounts for a replica's terminating PVCs, and
 // none of their PVs would be deleted with them.
 func IsRetainedByMembershipChange(state regions.ClusterState, id regions.ReplicaID) bool {
-	change := state.Record.MembershipChangeOf(id)
+	change := state.Stored.MembershipChangeOf(id)
 	return change != nil && !change.Ended && change.Kind != regions.MemberJoining && !slices.ContainsFunc(regions.TerminatingPVCs(state,
 		id), isDeletingUnretainedPV)
 }
@@ -267,12 +267,12 @@ func refusePVCDeletionByController(ps *planState, b *planBuilder, steps []Step) 
 		for _, sts := range s.state.StatefulSets {
 			refusal := Refusal{Code: "volumes-go", Cluster: s.name}
 			switch {
-			case isDeletion && sts.TakesClaims: // in any cluster, because the others must not be uninstalled alone
+			case isDeletion && sts.TakesPVCs: // in any cluster, because the others must not be uninstalled alone
 				refusal.Message = fmt.Sprintf("%s: cannot uninstall the database and keep its data: deleting StatefulSet %s would also "+
 					"delete its PVCs (persistentVolumeClaimRetentionPolicy.whenDeleted)", s.name, sts.Name)
 				refusal.Hint = "to keep the data, set whenDeleted to Retain and run `quorate apply` first. To delete the data too, run " +
 					"`quorate destroy --delete-data " + b.plan.Deployment + "`"
-			case !isDeletion && sts.DropsClaims && slices.Contains(scaled, s.name):
+			case !isDeletion && sts.DropsPVCs && slices.Contains(scaled, s.name):
 				refusal.Message = fmt.Sprintf("%s: cannot evacuate the region: scaling down StatefulSet %s would delete its PVCs "+
 					"(persistentVolumeClaimRetentionPolicy.whenScaled)", s.name, sts.Name)
 				refusal.Hint = "to keep the PVCs, set whenScaled to Retain and apply that change first"

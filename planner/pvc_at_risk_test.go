@@ -16,7 +16,7 @@ func inputWithEditedPVCs(w *fakeDeployment, cluster string, edit func(*regions.P
 		if in.Observed[i].Cluster != cluster {
 			continue
 		}
-		pvcs := in.Observed[i].State.Claims
+		pvcs := in.Observed[i].State.PVCs
 		for j := range pvcs {
 			edit(&pvcs[j])
 		}
@@ -225,7 +225,7 @@ func TestDiscardVolume(t *testing.T) {
 		},
 	} {
 		in := inputWithEditedPVCs(test.fixture, "use1", test.pvc)
-		in.LoseDisk = test.id
+		in.DiscardVolume = test.id
 		p := planner.Build(in)
 		if got := refusalCodes(p); !slices.Equal(got, test.want) {
 			t.Errorf("%s: refused with %v, want %v\n%s", name, got, test.want, formatNotesAndRefusals(p))
@@ -233,7 +233,7 @@ func TestDiscardVolume(t *testing.T) {
 		var kinds []planner.Kind
 		for _, s := range p.Steps {
 			kinds = append(kinds, s.Kind)
-			if s.Disruptive() && (!slices.Equal(s.Disrupts, []regions.ReplicaID{second}) || !s.Payload.LoseDisk) {
+			if s.Disruptive() && (!slices.Equal(s.Disrupts, []regions.ReplicaID{second}) || !s.Payload.DiscardVolume) {
 				t.Errorf("%s: step %s takes %v down", name, s.ID, s.Disrupts)
 			}
 		}
@@ -249,7 +249,7 @@ func TestSavedPlanResumesDiscardVolume(t *testing.T) {
 	t.Parallel()
 	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	in := inputWithEditedPVCs(w, "use1", markPVCTerminatingRetainPV)
-	in.LoseDisk = regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 2}
+	in.DiscardVolume = regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 2}
 	data, err := planner.EncodeSaved(planner.Save(planner.Build(in), in))
 	if err != nil {
 		t.Fatal(err)
@@ -320,7 +320,7 @@ func TestClusterWithTerminatingNamespaceIsSkipped(t *testing.T) {
 	}
 	w := baseline()
 	gone := w.clusters["use1"]
-	gone.state.Record, gone.statefulSets = regions.StateConfigMap{}, map[string]*fakeStatefulSet{}
+	gone.state.Stored, gone.statefulSets = regions.StateConfigMap{}, map[string]*fakeStatefulSet{}
 	clear(gone.objects)
 	w.runPlan(w.buildPlan())
 	if p := w.buildPlan(); !p.Empty() || w.clusters["use1"].statefulSets["bank"].replicas != 3 {

@@ -13,8 +13,8 @@ import (
 // VolumeToDelete is a volume that a step deletes, under the current name of its PVC.
 type VolumeToDelete struct {
 	regions.RetainedVolumeRef
-	// Left is set if the PVC still has a replica's name. It is then deleted even without permissions on PVs.
-	Left bool `json:"left,omitempty"`
+	// HasReplicaName is set if the PVC still has a replica's name. It is then deleted even without permissions on PVs.
+	HasReplicaName bool `json:"left,omitempty"`
 }
 
 // BuildDeleteRetainedPVCs builds the plan that deletes retained PVCs, and never one that a replica uses. Each name is <pvc> or
@@ -67,11 +67,11 @@ func (b *planBuilder) findRetainedPVCs(ps *planState, name string) (found []regi
 			used = append(used, id)
 			continue
 		}
-		if at := slices.IndexFunc(s.state.Retained, func(k regions.RetainedVolume) bool { return k.Claim == pvc && !k.Unbound }); at >= 0 {
+		if at := slices.IndexFunc(s.state.Retained, func(k regions.RetainedVolume) bool { return k.PVC == pvc && !k.Unbound }); at >= 0 {
 			used = append(used, s.state.Retained[at].Replica)
 		}
 		found = append(found, slices.DeleteFunc(regions.UnusedVolumes(s.state),
-			func(k regions.RetainedVolume) bool { return k.Claim != pvc })...)
+			func(k regions.RetainedVolume) bool { return k.PVC != pvc })...)
 	}
 	switch {
 	case len(found) == 0 && len(used) > 0:
@@ -106,7 +106,7 @@ func (b *planBuilder) refusePVCInUnavailableCluster(s *targetCluster, name strin
 func (ps *planState) deletionStarted(volume regions.RetainedVolume) bool {
 	return slices.ContainsFunc(ps.availableStates(), func(s regions.ClusterState) bool {
 		return s.Cluster == volume.Replica.Cluster &&
-			slices.ContainsFunc(s.Record.Discarded, func(g regions.RetainedVolumeRef) bool { return g.UID == volume.UID })
+			slices.ContainsFunc(s.Stored.Discarded, func(g regions.RetainedVolumeRef) bool { return g.UID == volume.UID })
 	})
 }
 
@@ -116,7 +116,7 @@ func (b *planBuilder) deleteRetainedPVCs(ps *planState, id string, volumes []reg
 	var clusters []*targetCluster
 	for _, s := range ps.clusters {
 		for _, volume := range volumes {
-			target := VolumeToDelete{RetainedVolumeRef: volume.Ref(), Left: volume.Left}
+			target := VolumeToDelete{RetainedVolumeRef: volume.Ref(), HasReplicaName: volume.HasReplicaName}
 			if volume.Replica.Cluster != s.name || slices.Contains(step.Payload.Discards, target) {
 				continue
 			}
@@ -124,7 +124,7 @@ func (b *planBuilder) deleteRetainedPVCs(ps *planState, id string, volumes []reg
 			b.plan.Objects = append(b.plan.Objects, ObjectChange{
 				Cluster: s.name, Action: ActionDelete, Note: describeRetainedPVC(volume),
 				Object: regions.ObjectRef{
-					APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: s.spec.Namespace, Name: volume.Claim,
+					APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: s.spec.Namespace, Name: volume.PVC,
 				},
 			})
 			if volume.Reclaim == regions.ReclaimRetain {
@@ -158,17 +158,17 @@ func (p *Plan) ModifiesRetainedVolumes(state regions.ClusterState) (pvcs, volume
 	for _, s := range p.Steps {
 		for _, volume := range s.Payload.Discards {
 			if volume.Replica.Cluster == state.Cluster {
-				pvcs, volumes = true, volumes || !volume.Left
+				pvcs, volumes = true, volumes || !volume.HasReplicaName
 			}
 		}
-		if s.Payload.isCleanUp() && s.Cluster == state.Cluster && len(state.Claims) > 0 {
+		if s.Payload.isCleanUp() && s.Cluster == state.Cluster && len(state.PVCs) > 0 {
 			return true, true
 		}
-		if !s.Traits().KeepsDisks || s.Cluster != state.Cluster || s.Payload.LeaveClaims {
+		if !s.Traits().KeepsDisks || s.Cluster != state.Cluster || s.Payload.KeepPVCNames {
 			continue
 		}
 		released := regions.VolumesToRetain(state, s.Payload.Targets[0], time.Time{})
-		if change := state.Record.MembershipChangeOf(s.Payload.Targets[0]); change != nil {
+		if change := state.Stored.MembershipChangeOf(s.Payload.Targets[0]); change != nil {
 			released = append(released, change.Disks...)
 		}
 		pvcs = pvcs || len(released) > 0

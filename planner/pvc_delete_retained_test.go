@@ -14,16 +14,16 @@ const retainedPVCName = "kept-data-bank-3-vold"
 
 func newReleasedVolume(cluster, pvc string, ordinal int) regions.RetainedVolumeRef {
 	return regions.RetainedVolumeRef{
-		Replica: regions.ReplicaID{Cluster: cluster, Pool: "bank", Ordinal: ordinal}, Claim: pvc, UID: cluster + pvc, Volume: "pv",
+		Replica: regions.ReplicaID{Cluster: cluster, Pool: "bank", Ordinal: ordinal}, PVC: pvc, UID: cluster + pvc, Volume: "pv",
 	}
 }
 
 // addRetainedPVC adds a retained PVC to a cluster. With leftInPlace, the PVC has kept its original name.
 func addRetainedPVC(w *fakeDeployment, cluster, pvc string, leftInPlace bool) {
 	volume, state := newReleasedVolume(cluster, pvc, 3), &w.clusters[cluster].state
-	state.Kept = append(state.Kept, regions.RetainedVolume{
-		Claim: pvc, UID: volume.UID, Replica: volume.Replica, Volume: volume.Volume,
-		Left: leftInPlace,
+	state.RetainedPVCs = append(state.RetainedPVCs, regions.RetainedVolume{
+		PVC: pvc, UID: volume.UID, Replica: volume.Replica, Volume: volume.Volume,
+		HasReplicaName: leftInPlace,
 	})
 }
 
@@ -34,7 +34,7 @@ func refusalsAndDeletedPVCs(p *planner.Plan) (out []string) {
 	}
 	for _, s := range p.Steps {
 		for _, volume := range s.Payload.Discards {
-			out = append(out, volume.Replica.Cluster+"/"+volume.Claim)
+			out = append(out, volume.Replica.Cluster+"/"+volume.PVC)
 		}
 	}
 	return out
@@ -48,7 +48,7 @@ func TestBuildDeleteRetainedPVCs(t *testing.T) {
 	unreachable := func(w *fakeDeployment) { w.clusters["euw1"].unreachable = "no answer" }
 	recorded := func(pvc string) func(*fakeDeployment) {
 		return func(w *fakeDeployment) {
-			w.clusters["usw1"].state.Record.RecordVolumeDeletion(newReleasedVolume("usw1", pvc, 3))
+			w.clusters["usw1"].state.Stored.RecordVolumeDeletion(newReleasedVolume("usw1", pvc, 3))
 		}
 	}
 	for name, test := range map[string]struct {
@@ -67,7 +67,7 @@ func TestBuildDeleteRetainedPVCs(t *testing.T) {
 		"another cluster is unreachable":          {unreachable, []string{retained}, []string{retained}},
 		"PVC is deleted":                          {recorded("kept-x"), []string{"kept-x", "forgotten"}, []string{"usw1/kept-x"}},
 		"recorded by another deployment": {func(w *fakeDeployment) {
-			w.clusters["usw1"].state.Record.RecordVolumeDeletion(newReleasedVolume("use1", "kept-x", 3))
+			w.clusters["usw1"].state.Stored.RecordVolumeDeletion(newReleasedVolume("use1", "kept-x", 3))
 		}, []string{"use1/kept-x"}, []string{"no-such-disk"}},
 	} {
 		w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
@@ -91,7 +91,7 @@ func TestDestroyDataDeletesRetainedPVCs(t *testing.T) {
 	plain := planner.BuildDestroy(w.buildInput(), false)
 	assert.Assert(t, len(refusalsAndDeletedPVCs(plain)) == 0 && !slices.ContainsFunc(plain.Objects, list))
 	halfRemoved := newReleasedVolume("euw1", "data-bank-3", 3)
-	w.clusters["euw1"].state.Record.SetMembershipChange(regions.MembershipChange{
+	w.clusters["euw1"].state.Stored.SetMembershipChange(regions.MembershipChange{
 		Replica: halfRemoved.Replica,
 		Kind:    regions.MemberLeaving, Disks: []regions.RetainedVolumeRef{halfRemoved},
 	})
@@ -124,9 +124,9 @@ func TestModifiesRetainedVolumes(t *testing.T) {
 		"pending":   {[]regions.PVCState{{Name: "data-bank-3"}}, false, true, false},
 		"another's": {[]regions.PVCState{{Name: "data-bank-2", Volume: "pv"}}, false, false, false},
 	} {
-		payload := planner.Payload{Targets: []regions.ReplicaID{id}, LeaveClaims: test.leavePVCs}
+		payload := planner.Payload{Targets: []regions.ReplicaID{id}, KeepPVCNames: test.leavePVCs}
 		plan := planner.Plan{Steps: []planner.Step{{Kind: planner.KindScaleDown, Cluster: "use1", Payload: payload}}}
-		pvcs, volumes := plan.ModifiesRetainedVolumes(regions.ClusterState{Cluster: "use1", Claims: test.pvcs})
+		pvcs, volumes := plan.ModifiesRetainedVolumes(regions.ClusterState{Cluster: "use1", PVCs: test.pvcs})
 		assert.Check(t, pvcs == test.wantPVCs && volumes == test.wantPVs, name)
 	}
 }

@@ -16,7 +16,7 @@ const reReplicationTimeout = 24 * time.Hour
 // its data is re-replicated. Topology changes wait for the next apply. If the volume is already gone it only waits, so the command can be
 // re-run after a crash.
 func restartWithEmptyVolume(ps *planState, b *planBuilder) {
-	id := ps.LoseDisk
+	id := ps.DiscardVolume
 	s, p := ps.findRequestedReplica(id)
 	if p == nil {
 		b.addRefusal(Refusal{
@@ -49,14 +49,15 @@ func restartWithEmptyVolume(ps *planState, b *planBuilder) {
 			"the pod",
 		Disrupts: []regions.ReplicaID{id},
 		Payload: Payload{
-			Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: ConditionReady, LoseDisk: true, Repairs: !p.isReady(id.Ordinal),
+			Pool: id.Pool, Targets: []regions.ReplicaID{id}, Condition: ConditionReady, DiscardVolume: true,
+			Repairs: !p.isReady(id.Ordinal),
 		},
 	})
-	if reason := b.plan.DisruptionViolation(*step.Exposure); reason != "" &&
+	if reason := b.plan.DisruptionViolation(*step.FaultTolerance); reason != "" &&
 		b.members.Layout.Model != regions.ModelNone {
 		b.addRefusal(Refusal{
 			Code: "breaks-promise", Cluster: s.name, Step: step.ID, Message: step.Summary + ": " + reason + b.describeWeakestRule(),
-			Hint: b.survivalGoalHint(step, *step.Exposure),
+			Hint: b.survivalGoalHint(step, *step.FaultTolerance),
 		})
 	}
 	b.chainDisruption(step)
@@ -92,7 +93,7 @@ func resumeVolumeDiscard(ps *planState, b *planBuilder, s *targetCluster, id reg
 		b.chainStep(Step{
 			ID: "recovered", Kind: KindWait, Summary: "Wait for " + id.String() + " to become ready",
 			Why:     "none of the replica's PVCs is being deleted any more",
-			Payload: Payload{Condition: ConditionReady, Targets: []regions.ReplicaID{id}, LoseDisk: true},
+			Payload: Payload{Condition: ConditionReady, Targets: []regions.ReplicaID{id}, DiscardVolume: true},
 		})
 		b.markRecovered(id)
 	}
@@ -101,9 +102,9 @@ func resumeVolumeDiscard(ps *planState, b *planBuilder, s *targetCluster, id reg
 
 func awaitReReplication(ps *planState, b *planBuilder, after string) {
 	addHealthCheck(ps, b, after)
-	if last := len(b.plan.Steps) - 1; last >= 0 && b.plan.Steps[last].Traits().Gate {
+	if last := len(b.plan.Steps) - 1; last >= 0 && b.plan.Steps[last].Traits().IsHealthCheck {
 		payload := &b.plan.Steps[last].Payload
-		payload.Within, payload.LoseDisk = reReplicationTimeout.String(), true
+		payload.Within, payload.DiscardVolume = reReplicationTimeout.String(), true
 		return
 	}
 	b.addNote("quorate has no replication check for this database: verify that the data is fully replicated before you discard another " +

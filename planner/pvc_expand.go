@@ -34,19 +34,19 @@ func isOnNotReadyNode(state regions.ClusterState, pod regions.PodState) bool {
 
 // NeedsRemount reports whether a volume has turned out not to support online expansion.
 func NeedsRemount(t *regions.Topology, state regions.ClusterState, v regions.Volume, now time.Time) bool {
-	r := v.Claim.Resize
+	r := v.PVC.Resize
 	timedOut := r.Stage == regions.ResizeOnNode && !r.Since.IsZero() && now.Sub(r.Since) >= FileSystemResizeTimeout(t)
 	return HasMountedVolumes(state, v.Replica) && (r.Stage == regions.ResizeInUse || timedOut)
 }
 
 // volumesToExpand returns the volumes in rollout order, mounted ones first, so that the first one tests the CSI driver.
 func (ps *planState) volumesToExpand() []regions.Volume {
-	if ps.NewDisks || ps.GoesBack {
+	if ps.NewVolumesOnly || ps.IsRollback {
 		return nil
 	}
 	var mounted, others []regions.Volume
 	for _, s := range ps.clusters {
-		if len(ps.expansionRefusals(s)) > 0 || ps.Offers[s.name].Denied && !s.anyPVCTemplatesDiffer() {
+		if len(ps.expansionRefusals(s)) > 0 || ps.ExpansionPrechecks[s.name].Denied && !s.anyPVCTemplatesDiffer() {
 			continue
 		}
 		for _, v := range s.volumesWithMismatch(regions.VolumeTooSmall) {
@@ -69,15 +69,15 @@ func expandPVCs(ps *planState, b *planBuilder) {
 		switch {
 		case v.RequestsDesiredSize():
 			why = "the PVC already requests this size"
-		case i == 0 && !ps.RestartToGrow:
+		case i == 0 && !ps.RestartToExpand:
 			why = "expanded first, to test whether the CSI driver supports online expansion"
-		case i > 0 && ps.RestartToGrow:
+		case i > 0 && ps.RestartToExpand:
 			why = "deferred until the replica restarts if the CSI driver expands only detached volumes"
 		}
 		b.chainStep(Step{
-			ID: id.Cluster + "/grow/" + v.Claim.Name, Kind: KindExpandPVC, Cluster: id.Cluster, Region: ps.Topology.RegionOf(id.Cluster),
-			Summary: fmt.Sprintf("Expand PVC %s from %s to %s", v, v.Claim.Capacity, v.Want.Size), Why: why,
-			Payload: Payload{Targets: []regions.ReplicaID{id}, Claim: v.Claim.Name, Size: v.Want.Size, Remounts: ps.RestartToGrow},
+			ID: id.Cluster + "/grow/" + v.PVC.Name, Kind: KindExpandPVC, Cluster: id.Cluster, Region: ps.Topology.RegionOf(id.Cluster),
+			Summary: fmt.Sprintf("Expand PVC %s from %s to %s", v, v.PVC.Capacity, v.Want.Size), Why: why,
+			Payload: Payload{Targets: []regions.ReplicaID{id}, PVC: v.PVC.Name, Size: v.Want.Size, Remounts: ps.RestartToExpand},
 		})
 	}
 	for _, id := range ps.replicasToRemount() {
@@ -100,7 +100,7 @@ func (ps *planState) replicasToRemount() []regions.ReplicaID {
 	var out []regions.ReplicaID
 	for _, v := range ps.volumesToExpand() {
 		member := v.Replica.Ordinal < ps.findPool(v.Replica).members
-		if ps.RestartToGrow && member && !slices.Contains(out, v.Replica) {
+		if ps.RestartToExpand && member && !slices.Contains(out, v.Replica) {
 			out = append(out, v.Replica)
 		}
 	}

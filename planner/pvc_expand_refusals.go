@@ -15,13 +15,13 @@ const migrateVolumesHint = "migrate to new volumes: `quorate apply --new-volumes
 // checkVolumeChanges refuses a plan that cannot give every replica the volumes in the topology. If the StatefulSets already have the
 // desired volumeClaimTemplates it only adds notes, so that other changes can be applied during a volume migration.
 func checkVolumeChanges(ps *planState, b *planBuilder) {
-	if !ps.stage.IsInstalled() || ps.GoesBack {
+	if !ps.stage.IsInstalled() || ps.IsRollback {
 		return
 	}
 	for _, s := range ps.clusters {
 		switch {
 		case s.isUnavailable():
-		case ps.NewDisks:
+		case ps.NewVolumesOnly:
 			refuseUnknownStorageClass(ps, b, s)
 		case s.anyPVCTemplatesDiffer():
 			b.plan.Refusals = append(b.plan.Refusals, slices.Concat(ps.shrinkOrClassChangeRefusals(s), ps.expansionRefusals(s))...)
@@ -38,7 +38,7 @@ func (ps *planState) shrinkOrClassChangeRefusals(s *targetCluster) []Refusal {
 	switch class, large := s.volumesWithMismatch(regions.VolumeWrongClass), s.volumesWithMismatch(regions.VolumeTooLarge); {
 	case len(class) > 0:
 		refusal.Message = fmt.Sprintf("%s: the topology sets StorageClass \"%s\", but %s in StorageClass \"%s\". The class of an "+
-			"existing volume cannot change", s.name, class[0].Want.Class, pvcsAreClause(class), texts.SafeValue(class[0].Claim.Class))
+			"existing volume cannot change", s.name, class[0].Want.Class, pvcsAreClause(class), texts.SafeValue(class[0].PVC.Class))
 		refusal.Hint = "restore the previous StorageClass in the topology. Alternatively, " + migrateVolumesHint
 	case len(large) > 0:
 		refusal.Message = fmt.Sprintf("%s: the topology sets the volume size to %s, but %s larger (up to %s): volumes cannot shrink",
@@ -52,16 +52,16 @@ func (ps *planState) shrinkOrClassChangeRefusals(s *targetCluster) []Refusal {
 }
 
 func (ps *planState) expansionRefusals(s *targetCluster) []Refusal {
-	small, offer := s.volumesWithMismatch(regions.VolumeTooSmall), ps.Offers[s.name]
+	small, offer := s.volumesWithMismatch(regions.VolumeTooSmall), ps.ExpansionPrechecks[s.name]
 	if len(small) == 0 {
 		return nil
 	}
 	refusal := func(why, hint string) []Refusal {
 		return []Refusal{{Code: "cannot-grow", Cluster: s.name, Message: s.name + ": " + why, Hint: hint}}
 	}
-	refused := slices.DeleteFunc(slices.Clone(small), func(v regions.Volume) bool { return offer.Refused[v.Claim.Name] == "" })
+	refused := slices.DeleteFunc(slices.Clone(small), func(v regions.Volume) bool { return offer.Refused[v.PVC.Name] == "" })
 	infeasible := slices.IndexFunc(small, func(v regions.Volume) bool {
-		return v.RequestsDesiredSize() && v.Claim.Resize.Stage == regions.ResizeInfeasible
+		return v.RequestsDesiredSize() && v.PVC.Resize.Stage == regions.ResizeInfeasible
 	})
 	switch exceeded := exceededQuota(offer.Quotas, expansionStorageChanges(small, s.volumesOfNewReplicas())); {
 	case offer.Problem != "":
@@ -70,11 +70,11 @@ func (ps *planState) expansionRefusals(s *targetCluster) []Refusal {
 		return refusal(exceeded, "raise the ResourceQuota, or set a smaller size")
 	case len(refused) > 0:
 		return refusal(fmt.Sprintf("%s not allowed to expand to %s: %s", pvcsAreClause(refused), refused[0].Want.Size,
-			texts.SafeValue(offer.Refused[refused[0].Claim.Name])), rejectedResizeHint(refused[0], offer.Refused[refused[0].Claim.Name]))
+			texts.SafeValue(offer.Refused[refused[0].PVC.Name])), rejectedResizeHint(refused[0], offer.Refused[refused[0].PVC.Name]))
 	case infeasible >= 0:
 		v := small[infeasible]
-		return refusal(fmt.Sprintf("the CSI driver cannot expand PVC %s to %s: %s", texts.SafeValue(v.Claim.Name), v.Want.Size,
-			texts.SafeValue(v.Claim.Resize.Answer)), InfeasibleSizeAdvice())
+		return refusal(fmt.Sprintf("the CSI driver cannot expand PVC %s to %s: %s", texts.SafeValue(v.PVC.Name), v.Want.Size,
+			texts.SafeValue(v.PVC.Resize.Message)), InfeasibleSizeAdvice())
 	}
 	return ps.offlineExpansionRefusals(s, small)
 }
@@ -92,9 +92,9 @@ func rejectedResizeHint(v regions.Volume, answer string) string {
 	case strings.Contains(answer, "can not be less than previous value"): // without the feature gate RecoverVolumeExpansionFailure
 		return fmt.Sprintf("the storage request of a PVC can be lowered only on Kubernetes 1.32 or later. To retry the expansion, set "+
 			"the size back to %s and fix the CSI driver's error. To stop expanding, set the size to %s. For any other size, %s",
-			texts.SafeValue(v.Claim.Size), texts.SafeValue(v.Claim.Capacity), migrateVolumesHint)
+			texts.SafeValue(v.PVC.Size), texts.SafeValue(v.PVC.Capacity), migrateVolumesHint)
 	case strings.Contains(answer, "must support resize"): // the admission plugin PersistentVolumeClaimResize
-		return "if the CSI driver supports expansion, set allowVolumeExpansion in StorageClass " + texts.SafeValue(v.Claim.Class) +
+		return "if the CSI driver supports expansion, set allowVolumeExpansion in StorageClass " + texts.SafeValue(v.PVC.Class) +
 			". Otherwise, " + migrateVolumesHint
 	}
 	return "change the LimitRange, ResourceQuota or admission policy that rejects the request, or set a size that it allows"
@@ -103,7 +103,7 @@ func rejectedResizeHint(v regions.Volume, answer string) string {
 // offlineExpansionRefusals refuses a volume that cannot be expanded online, unless the user allows restarts.
 func (ps *planState) offlineExpansionRefusals(s *targetCluster, small []regions.Volume) []Refusal {
 	at := slices.IndexFunc(small, func(v regions.Volume) bool { return NeedsRemount(ps.Topology, s.state, v, ps.Now) })
-	if at < 0 || ps.RestartToGrow {
+	if at < 0 || ps.RestartToExpand {
 		return nil
 	}
 	return []Refusal{{
@@ -119,9 +119,9 @@ func RestartToExpandAdvice() string {
 
 // OnlineExpansionFailedMessage explains that a volume cannot be expanded while it is mounted.
 func OnlineExpansionFailedMessage(v regions.Volume) string {
-	text := fmt.Sprintf("PVC %s cannot be expanded while it is mounted: its capacity is still %s (requested: %s)", v, v.Claim.Capacity,
-		v.Claim.Size)
-	if answer := v.Claim.Resize.Answer; answer != "" {
+	text := fmt.Sprintf("PVC %s cannot be expanded while it is mounted: its capacity is still %s (requested: %s)", v, v.PVC.Capacity,
+		v.PVC.Size)
+	if answer := v.PVC.Resize.Message; answer != "" {
 		text += " (" + texts.SafeValue(answer) + ")"
 	}
 	return text
@@ -131,7 +131,7 @@ func OnlineExpansionFailedMessage(v regions.Volume) string {
 func expansionStorageChanges(expanded []regions.Volume, created []regions.VolumeTemplate) []storageChange {
 	var out []storageChange
 	for _, v := range expanded {
-		out = append(out, storageChange{v.Claim.Class, max(0, regions.QuantityBytes(v.Want.Size)-regions.QuantityBytes(v.Claim.Size)), 0})
+		out = append(out, storageChange{v.PVC.Class, max(0, regions.QuantityBytes(v.Want.Size)-regions.QuantityBytes(v.PVC.Size)), 0})
 	}
 	for _, v := range created {
 		out = append(out, storageChange{v.Class, regions.QuantityBytes(v.Size), 1})
@@ -140,7 +140,7 @@ func expansionStorageChanges(expanded []regions.Volume, created []regions.Volume
 }
 
 func refuseUnknownStorageClass(ps *planState, b *planBuilder, s *targetCluster) {
-	classes := ps.Offers[s.name].Classes
+	classes := ps.ExpansionPrechecks[s.name].Classes
 	wanted := lists.Map(s.volumesWithMismatch(regions.VolumeWrongClass), func(v regions.Volume) string { return v.Want.Class })
 	for _, class := range lists.SortedUnique(wanted) {
 		if classes != nil && !slices.Contains(classes, class) {
@@ -154,7 +154,7 @@ func refuseUnknownStorageClass(ps *planState, b *planBuilder, s *targetCluster) 
 
 // pvcsAreClause starts a sentence about PVCs in one cluster, such as "PVC a and 2 more are".
 func pvcsAreClause(volumes []regions.Volume) string {
-	first := texts.SafeValue(volumes[0].Claim.Name)
+	first := texts.SafeValue(volumes[0].PVC.Name)
 	if len(volumes) == 1 {
 		return "PVC " + first + " is"
 	}
@@ -164,7 +164,7 @@ func pvcsAreClause(volumes []regions.Volume) string {
 func largestRequest(volumes []regions.Volume) string {
 	var most int64
 	for _, v := range volumes {
-		most = max(most, regions.QuantityBytes(v.Claim.Size))
+		most = max(most, regions.QuantityBytes(v.PVC.Size))
 	}
 	return regions.FormatQuantity(most)
 }

@@ -13,7 +13,7 @@ import (
 // the deployment already uses in any cluster is accepted, so that it can still be updated, scaled and repaired, and so that an
 // interrupted expansion can resume.
 func refuseFractionalSizes(ps *planState, b *planBuilder) {
-	if ps.GoesBack || !ps.CheckManifests {
+	if ps.IsRollback || !ps.CheckManifests {
 		return
 	}
 	var reported []string
@@ -43,7 +43,7 @@ func (ps *planState) usesVolumeSize(bytes int64) bool {
 		pvcs := regions.PoolVolumes(p.cluster.state, p.name, p.created, p.desiredPVCTemplates())
 		return slices.ContainsFunc(p.livePVCTemplates(),
 			func(v regions.VolumeTemplate) bool { return regions.QuantityBytes(v.Size) == bytes }) ||
-			slices.ContainsFunc(pvcs, func(v regions.Volume) bool { return regions.QuantityBytes(v.Claim.Size) == bytes })
+			slices.ContainsFunc(pvcs, func(v regions.Volume) bool { return regions.QuantityBytes(v.PVC.Size) == bytes })
 	})
 }
 

@@ -16,10 +16,10 @@ func VolumesToCheck(in Input) map[string][]regions.Volume {
 	for _, s := range newPlanState(in).clusters {
 		small := s.volumesWithMismatch(regions.VolumeTooSmall)
 		switch {
-		case in.GoesBack:
-		case in.NewDisks && len(s.mismatchedVolumes()) > 0:
+		case in.IsRollback:
+		case in.NewVolumesOnly && len(s.mismatchedVolumes()) > 0:
 			out[s.name] = nil
-		case !in.NewDisks && len(small) > 0:
+		case !in.NewVolumesOnly && len(small) > 0:
 			out[s.name] = slices.DeleteFunc(small, regions.Volume.RequestsDesiredSize)
 		}
 	}
@@ -101,7 +101,7 @@ func noteMismatchedVolumes(ps *planState, b *planBuilder) {
 	for _, s := range ps.clusters {
 		switch mismatched := s.mismatchedVolumes(); {
 		case len(mismatched) == 0:
-		case ps.NewDisks:
+		case ps.NewVolumesOnly:
 			b.addNote(fmt.Sprintf("%s: %s not of the size or StorageClass that the topology specifies. After this run, use `quorate "+
 				"replace --all` to move the replicas to new volumes one at a time", s.name, pvcsAreClause(mismatched)))
 		case s.anyPVCTemplatesDiffer():
@@ -134,7 +134,7 @@ func noteUnmigratedVolumes(ps *planState, b *planBuilder, s *targetCluster) {
 }
 
 func noteExpansionCheckDenied(ps *planState, b *planBuilder, s *targetCluster) {
-	if small := s.volumesWithMismatch(regions.VolumeTooSmall); len(small) > 0 && ps.Offers[s.name].Denied {
+	if small := s.volumesWithMismatch(regions.VolumeTooSmall); len(small) > 0 && ps.ExpansionPrechecks[s.name].Denied {
 		b.addNote(fmt.Sprintf("%s: %s smaller than the topology specifies. You lack the RBAC permissions to check whether expansion is "+
 			"possible. To list the permissions, run `quorate rbac --mode resize`", s.name, pvcsAreClause(small)))
 	}
@@ -142,7 +142,7 @@ func noteExpansionCheckDenied(ps *planState, b *planBuilder, s *targetCluster) {
 
 // noteVolumesNotRolledBack also checks the PVCs, because an interrupted expansion has changed only those.
 func noteVolumesNotRolledBack(ps *planState, b *planBuilder) {
-	if !ps.GoesBack {
+	if !ps.IsRollback {
 		return
 	}
 	clusters := map[string][]string{} // by the sizes that remain

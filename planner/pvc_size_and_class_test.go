@@ -50,7 +50,7 @@ func withPVCTemplate(sts map[string]any, v regions.VolumeTemplate) map[string]an
 
 func (s *volumeFixture) plannerInput() planner.Input {
 	in := s.memberFixture.plannerInput()
-	in.Now, in.Offers = time.Unix(3600, 0), map[string]regions.ExpansionPrecheck{"use1": s.offer}
+	in.Now, in.ExpansionPrechecks = time.Unix(3600, 0), map[string]regions.ExpansionPrecheck{"use1": s.offer}
 	for _, o := range in.Observed {
 		at := slices.IndexFunc(o.Objects, func(object regions.ObjectState) bool { return object.Ref.IsBuiltinKind("StatefulSet") })
 		if at < 0 {
@@ -60,13 +60,13 @@ func (s *volumeFixture) plannerInput() planner.Input {
 		in.Desired[o.Cluster][at], object.After = withPVCTemplate(in.Desired[o.Cluster][at], s.want), withPVCTemplate(object.After, s.want)
 		object.Live, o.State.StatefulSets[0].Volumes = withPVCTemplate(object.Live, s.live), []regions.VolumeTemplate{s.live}
 		s.editStatefulSet(&o.State.StatefulSets[0])
-		for i, c := range o.State.Claims {
+		for i, c := range o.State.PVCs {
 			own, differs := s.pvcs[o.Cluster]
 			if !differs {
 				own = provisionedPVC(s.live.Size, s.live.Class)
 			}
 			own.Name, own.Phase = c.Name, c.Phase
-			o.State.Claims[i] = own
+			o.State.PVCs[i] = own
 		}
 	}
 	return in
@@ -100,7 +100,7 @@ func (s *volumeFixture) prepareStorageClassMigration() {
 	s.want.Class, s.live.Class, s.replaceAll = "nvme", "nvme", true
 }
 
-func allowRestartForExpansion(in *planner.Input) { in.RestartToGrow = true }
+func allowRestartForExpansion(in *planner.Input) { in.RestartToExpand = true }
 
 func stepIDInEachCluster(step string) string {
 	return "use1/" + step + " usw1/" + step + " euw1/" + step
@@ -109,7 +109,7 @@ func stepIDInEachCluster(step string) string {
 func TestSizeAndClassChangesAreRecorded(t *testing.T) {
 	t.Parallel()
 	s := newVolumeFixture(t, "cockroachdb")
-	s.want.Size, s.want.Class, s.editInput = "5Gi", "nvme", func(in *planner.Input) { in.NewDisks = true }
+	s.want.Size, s.want.Class, s.editInput = "5Gi", "nvme", func(in *planner.Input) { in.NewVolumesOnly = true }
 	assert.DeepEqual(t, planner.IntendedChanges(s.plannerInput(), s.buildCommandPlan()), []regions.Change{
 		{Kind: regions.ChangeStorage, From: "ssd", To: "nvme"}, {Kind: regions.ChangeStorage, From: "10Gi", To: "5Gi"},
 	})
@@ -202,10 +202,10 @@ func TestVolumeExpansionSteps(t *testing.T) {
 			expand + " " + recreate + " use1/scale/bank-1",
 		},
 		"new volumes only": {func(s *volumeFixture) {
-			s.want.Size, s.editInput = "5Gi", func(in *planner.Input) { in.NewDisks = true }
+			s.want.Size, s.editInput = "5Gi", func(in *planner.Input) { in.NewVolumesOnly = true }
 		}, recreate},
 		"a rollback": {func(s *volumeFixture) {
-			s.want.Size, s.editInput = "5Gi", func(in *planner.Input) { in.GoesBack = true }
+			s.want.Size, s.editInput = "5Gi", func(in *planner.Input) { in.IsRollback = true }
 		}, ""},
 		"replace --all": {
 			func(s *volumeFixture) {
@@ -270,7 +270,7 @@ func TestVolumeChangeRefusals(t *testing.T) {
 				allowRestartForExpansion
 		}, ""},
 		"no such StorageClass": {func(s *volumeFixture) {
-			s.want.Class, s.offer.Classes, s.editInput = "nvme", []string{"ssd"}, func(in *planner.Input) { in.NewDisks = true }
+			s.want.Class, s.offer.Classes, s.editInput = "nvme", []string{"ssd"}, func(in *planner.Input) { in.NewVolumesOnly = true }
 		}, "no-such-class"},
 		"replace before the StatefulSets": {func(s *volumeFixture) { s.replaceAll = true }, "former-volumes"},
 		"replace beyond a quota": {func(s *volumeFixture) {
@@ -289,7 +289,8 @@ func TestVolumeChangeRefusals(t *testing.T) {
 		"replace with too much data": {func(s *volumeFixture) {
 			s.prepareStorageClassMigration()
 			s.editInput = func(in *planner.Input) {
-				in.Room.Disks = []dboutput.Disk{{Host: planner.Hostname(s.topology, mustParseReplicaID(s, "euw1/bank-0")), Used: 21 << 30}}
+				in.Headroom.Disks = []dboutput.Disk{{Host: planner.Hostname(s.topology, mustParseReplicaID(s, "euw1/bank-0")),
+					Used: 21 << 30}}
 			}
 		}, "no-room"},
 	} {
@@ -414,7 +415,7 @@ func TestRollbackNotesUnchangedVolumes(t *testing.T) {
 		}},
 	} {
 		s := newVolumeFixture(t, "cockroachdb")
-		s.editInput = func(in *planner.Input) { in.GoesBack = true }
+		s.editInput = func(in *planner.Input) { in.IsRollback = true }
 		test.change(s)
 		assert.Check(t, slices.Equal(s.buildCommandPlan().Notes, test.want), "%s: %q", name, s.buildCommandPlan().Notes)
 	}

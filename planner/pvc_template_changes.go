@@ -26,9 +26,9 @@ func claimTemplateRefusal(ps *planState, s *targetCluster, o regions.ObjectState
 	if o.Rejected == "" && o.ClientSide == "" && !ps.ReadOnly {
 		return nil // the API server has accepted the change
 	}
-	live, desired := regions.ClaimTemplatesOf(o.Live), regions.ClaimTemplatesOf(s.desiredStatefulSet(o.Ref.Name))
+	live, desired := regions.PVCTemplatesOf(o.Live), regions.PVCTemplatesOf(s.desiredStatefulSet(o.Ref.Name))
 	if o.Rejected != "" && o.After != nil {
-		desired = regions.ClaimTemplatesOf(o.After) // as the API server saw it
+		desired = regions.PVCTemplatesOf(o.After) // as the API server saw it
 	}
 	liveNames, desiredNames := slices.Sorted(maps.Keys(live)), slices.Sorted(maps.Keys(desired))
 	list := func(names []string) string { return texts.SafeValue(cmp.Or(strings.Join(names, ", "), "none")) }
@@ -68,20 +68,20 @@ func volumeAttributesHint(s *targetCluster, pool, template, class string) string
 		return restore
 	}
 	volumes := regions.PoolVolumes(s.state, pool, sts.Replicas, []regions.VolumeTemplate{{Name: template}})
-	pvcs := lists.Map(volumes, func(v regions.Volume) string { return ShellQuote(v.Claim.Name) })
+	pvcs := lists.Map(volumes, func(v regions.Volume) string { return ShellQuote(v.PVC.Name) })
 	patch := compactJSON(map[string]any{"spec": map[string]any{"volumeAttributesClassName": class}})
 	return texts.SafeLine(fmt.Sprintf("%s, and change the PVCs instead, which restarts no pod: kubectl --context %s -n %s patch pvc %s "+
 		"--type merge -p %s", restore, ShellQuote(s.spec.Context), s.spec.Namespace, strings.Join(pvcs, " "), ShellQuote(patch)))
 }
 
-// noteKeptClaimMetadata notes the labels and annotations of volume claim templates that an update of the StatefulSet leaves unchanged
+// noteUnchangedPVCMetadata notes the labels and annotations of volume claim templates that an update of the StatefulSet leaves unchanged
 // ([regions.WithLiveClaimMetadata]).
-func noteKeptClaimMetadata(b *planBuilder, s *targetCluster, o regions.ObjectState) {
+func noteUnchangedPVCMetadata(b *planBuilder, s *targetCluster, o regions.ObjectState) {
 	desired := s.desiredStatefulSet(o.Ref.Name)
 	if !o.Ref.IsBuiltinKind("StatefulSet") || s.pvcTemplatesDifferFor(o.Ref.Name) {
 		return // a recreated StatefulSet gets the new values
 	}
-	kept, wanted := regions.ClaimTemplatesOf(regions.WithLiveClaimMetadata(desired, o.Live)), regions.ClaimTemplatesOf(desired)
+	kept, wanted := regions.PVCTemplatesOf(regions.WithLivePVCMetadata(desired, o.Live)), regions.PVCTemplatesOf(desired)
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		fields := lists.Map(diffObjects(kept[name], wanted[name]), func(f FieldChange) string { return texts.SafeValue(f.Path) })
 		if len(fields) == 0 {

@@ -72,7 +72,7 @@ func (ps *planState) cleanUpRefusal(c TombstonedCluster) Refusal {
 			Message: fmt.Sprintf("its context points to a different cluster (UID %s; the recorded UID is %q)",
 				texts.SafeValue(state.UID), texts.SafeValue(c.UID)),
 		}
-	case !state.IsEmpty() && state.Record.Clusters[c.Name] != c.UID:
+	case !state.IsEmpty() && state.Stored.Clusters[c.Name] != c.UID:
 		return Refusal{
 			Code: "wrong-cluster", Hint: "check the objects with `" + kubectl + " get statefulsets,pvc`, and delete them yourself. Then " +
 				"re-run the command",
@@ -153,7 +153,7 @@ func (ps *planState) findTombstone(name string) *regions.Tombstone {
 }
 
 func (ps *planState) isTombstoneListedAnywhere(name string) bool {
-	return slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Tombstones.Has(name) })
+	return slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Stored.Tombstones.Has(name) })
 }
 
 // cleanUpClusters stops the replicas in all named clusters before it deletes anything.

@@ -108,7 +108,7 @@ func TestEvacuationRequiresHeadroom(t *testing.T) {
 		}
 		volumes, err := dboutput.ReadDisks(*hook, text)
 		assert.NilError(t, err)
-		in.Room = planner.Headroom{Disks: volumes, Problem: test.problem}
+		in.Headroom = planner.Headroom{Disks: volumes, Problem: test.problem}
 		p := planner.BuildEvacuate(in, planner.Evacuation{Region: w.topology.RegionOf("use1"), Unavailable: test.acceptsOutage})
 		got := refusalCodes(p)
 		assert.Assert(t, slices.Equal(got, test.want), "%s: refused with %v, want %v", name, got, test.want)
@@ -139,7 +139,7 @@ func TestDestroyIsEmptyWhenNothingExists(t *testing.T) {
 // markEvacuated records the evacuation of one cluster in all state ConfigMaps.
 func markEvacuated(w *fakeDeployment, cluster string, until time.Time) *fakeDeployment {
 	for _, c := range w.clusters {
-		c.state.Record.Evacuations = map[string]regions.Evacuation{cluster: {On: true, By: "run", At: time.Unix(1, 0), Until: until}}
+		c.state.Stored.Evacuations = map[string]regions.Evacuation{cluster: {On: true, By: "run", At: time.Unix(1, 0), Until: until}}
 	}
 	return w
 }

@@ -14,7 +14,7 @@ import (
 func EvacuationOf(cluster string, observed []Observation, now time.Time) (regions.Evacuation, bool) {
 	return regions.ActiveEvacuation(cluster, now, func(yield func(map[string]regions.Evacuation) bool) {
 		for i := range observed {
-			if record := observed[i].State.Record.Evacuations; len(record) > 0 && !yield(record) {
+			if record := observed[i].State.Stored.Evacuations; len(record) > 0 && !yield(record) {
 				return
 			}
 		}
@@ -47,7 +47,7 @@ func (in Input) isEvacuated(cluster string) bool {
 func (ps *planState) evacuationDisagreement(region string) string {
 	for _, s := range ps.clustersInRegion(region) {
 		for _, o := range ps.Observed {
-			if disagreement := o.State.Record.Evacuations[s.name].Doubt; disagreement != "" {
+			if disagreement := o.State.Stored.Evacuations[s.name].Unconfirmed; disagreement != "" {
 				return disagreement
 			}
 		}

@@ -51,7 +51,7 @@ func (ps *planState) hasExpansionStepsLeft() bool {
 
 // relaxGoalDuringExpansion lowers survive.whileUpdating to what the existing replicas can meet, because the new regions are added later.
 func relaxGoalDuringExpansion(ps *planState, b *planBuilder) {
-	p, layout := &b.plan.Promise, b.members.Layout.Baseline() // SurvivalGoal.Achievable covers the other rules
+	p, layout := &b.plan.Goal, b.members.Layout.Baseline() // SurvivalGoal.Achievable covers the other rules
 	if !ps.expandingRegions || layout.Model == regions.ModelNone {
 		return
 	}
@@ -147,9 +147,9 @@ func addConnectivityCheck(ps *planState, b *planBuilder, id string) {
 
 // noteRegionExpansionCosts also warns if traffic between regions is unencrypted.
 func noteRegionExpansionCosts(ps *planState, b *planBuilder) {
-	p := b.plan.Promise
+	p := b.plan.Goal
 	// from then on it is a normal scale-up
-	if !ps.expandingRegions || len(ps.replicasWithLocalHostnames()) == 0 && p.AtRest.Survives[p.Failure] {
+	if !ps.expandingRegions || len(ps.replicasWithLocalHostnames()) == 0 && p.SteadyState.Survives[p.Failure] {
 		return
 	}
 	if costs := ps.describeExpansionCosts(b.plan); len(costs) > 0 {

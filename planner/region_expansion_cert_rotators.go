@@ -23,13 +23,13 @@ func ClustersToCheckForRotators(in Input) []string {
 func checkCertificateRotators(ps *planState, b *planBuilder) {
 	rotator := ps.Profile.CommandLine.Expansion.Rotator
 	for _, s := range ps.clusters {
-		if why := ps.OwnSecrets.CronJobErrors[s.name]; why != "" && ps.expandingRegions {
+		if why := ps.UserSecrets.CronJobErrors[s.name]; why != "" && ps.expandingRegions {
 			b.addNote(fmt.Sprintf("%s: could not check for CronJobs that rotate the certificates: %s. `quorate rbac --mode apply` prints "+
 				"the permission to list them", s.name, texts.SafeLine(why)))
 		}
 		var names []string
 		for _, p := range s.pools {
-			for _, name := range startup.ActiveRotators(rotator, p.name, ps.OwnSecrets.CronJobs[s.name]) {
+			for _, name := range startup.ActiveRotators(rotator, p.name, ps.UserSecrets.CronJobs[s.name]) {
 				names = append(names, texts.SafeValue(name))
 			}
 		}

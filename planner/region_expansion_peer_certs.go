@@ -44,7 +44,7 @@ func (r peerCertificateRules) verifiesPeerAddress() bool {
 // certificateProblems returns one sentence per problem with a member's certificates. hosts are the names by which the member is reached.
 func (r peerCertificateRules) certificateProblems(id regions.ReplicaID, cert UserCertificate, hosts ...string) []string {
 	var out []string
-	if missing := uncoveredHostnames(leafCertificate(cert.Shown), append(slices.Clone(hosts), loopbackAddress)); missing != "" {
+	if missing := uncoveredHostnames(leafCertificate(cert.Served), append(slices.Clone(hosts), loopbackAddress)); missing != "" {
 		out = append(out, fmt.Sprintf("the server certificate of %s is not valid for %s", id, missing))
 	}
 	peer := leafCertificate(cert.Peer)
@@ -136,7 +136,7 @@ func checkMemberCertificates(ps *planState, b *planBuilder) {
 		}
 		for _, id := range toCheck {
 			if id.Cluster == s.name {
-				rules.refuseInvalidCertificate(b, id, ps.OwnSecrets.Certificates[id], CurrentHostname(ps.Topology, s.state, id), required)
+				rules.refuseInvalidCertificate(b, id, ps.UserSecrets.Certificates[id], CurrentHostname(ps.Topology, s.state, id), required)
 			}
 		}
 	}
@@ -147,10 +147,10 @@ func (r peerCertificateRules) refuseInvalidCertificate(b *planBuilder, id region
 		b.addNote("the certificates of " + id.String() + " were not checked against its new hostname; `quorate apply` checks them before " +
 			"making changes")
 	}
-	if cert.Unseen != "" {
+	if cert.ReadError != "" {
 		b.addRefusal(Refusal{
 			Code: "certificate-unseen", Cluster: id.Cluster,
-			Message: "cannot read the certificates served by " + id.String() + ": " + texts.SafeLine(cert.Unseen),
+			Message: "cannot read the certificates served by " + id.String() + ": " + texts.SafeLine(cert.ReadError),
 			Hint:    "quorate reads them through the API server, which requires permission for pods/portforward (`quorate rbac`)",
 		})
 	}

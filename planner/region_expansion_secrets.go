@@ -33,9 +33,9 @@ type UserSecrets struct {
 // UserCertificate has the PEM chain that a replica serves, and the mounted chain and trust bundle, which it may not have loaded yet.
 // Unknown values are empty.
 type UserCertificate struct {
-	Shown, File, Trusted string
-	// Peer is the chain that it serves to peers, if that can differ. Unseen is the reason why both chains could not be read.
-	Peer, Unseen string
+	Served, File, Trusted string
+	// Peer is the chain that it serves to peers, if that can differ. ReadError is the reason why both chains could not be read.
+	Peer, ReadError string
 }
 
 func usesUserSecrets(in Input) bool {
@@ -122,7 +122,7 @@ func refuseMissingSecrets(ps *planState, b *planBuilder) {
 	for _, s := range ps.clusters {
 		var missing, unknown []string
 		for _, name := range required[s.name] {
-			if exists, known := ps.OwnSecrets.Exist[s.name][name]; !known {
+			if exists, known := ps.UserSecrets.Exist[s.name][name]; !known {
 				unknown = append(unknown, texts.SafeValue(name))
 			} else if !exists {
 				missing = append(missing, texts.SafeValue(name))
@@ -196,7 +196,7 @@ func certificateSANs(leaf *x509.Certificate) []string {
 // userCertificateProblem explains why a replica's next certificate is unusable, or returns "". That is the mounted certificate, which
 // must also keep the names of the served one, because clients use them.
 func (ps *planState) userCertificateProblem(id regions.ReplicaID, cert UserCertificate) string {
-	served, next := leafCertificate(cert.Shown), leafCertificate(cert.File)
+	served, next := leafCertificate(cert.Served), leafCertificate(cert.File)
 	if next == nil {
 		next = served
 	}
@@ -209,7 +209,7 @@ func (ps *planState) userCertificateProblem(id regions.ReplicaID, cert UserCerti
 	if len(missing) > 0 {
 		return "is not valid for " + strings.Join(missing, ", ")
 	}
-	for _, chain := range []string{cert.File, cert.Shown} { // replicas with either must interoperate
+	for _, chain := range []string{cert.File, cert.Served} { // replicas with either must interoperate
 		held := certificates.ClusterFiles{Trusted: cert.Trusted, Chains: map[string]string{"": chain}}
 		if leaf := leafCertificate(chain); leaf != nil && cert.Trusted != "" {
 			if why := held.DescribeProblem(certificates.Requirement{User: leaf.Subject.CommonName, Server: true}, nil, ps.Now); why != "" {
@@ -229,8 +229,8 @@ func checkUserCertificates(ps *planState, b *planBuilder) {
 	}
 	var unchecked []regions.ReplicaID
 	for _, id := range ReplicasToCheckCertificates(ps.Input) {
-		cert := ps.OwnSecrets.Certificates[id]
-		if leafCertificate(cert.Shown) == nil && leafCertificate(cert.File) == nil {
+		cert := ps.UserSecrets.Certificates[id]
+		if leafCertificate(cert.Served) == nil && leafCertificate(cert.File) == nil {
 			unchecked = append(unchecked, id)
 		} else if why := ps.userCertificateProblem(id, cert); why != "" {
 			b.addRefusal(Refusal{
@@ -248,7 +248,7 @@ func checkUserCertificates(ps *planState, b *planBuilder) {
 
 // reissueUserCertificateHint lists the names for a single certificate that covers the replicas in all clusters.
 func (ps *planState) reissueUserCertificateHint(cert UserCertificate) string {
-	has := certificateSANs(leafCertificate(cert.Shown))
+	has := certificateSANs(leafCertificate(cert.Served))
 	if has == nil {
 		has = certificateSANs(leafCertificate(cert.File))
 	}
@@ -268,9 +268,9 @@ func (ps *planState) reissueUserCertificateHint(cert UserCertificate) string {
 // reloadUserCertificates makes the replicas load renewed certificates that are already mounted.
 func reloadUserCertificates(ps *planState, b *planBuilder) {
 	stale := slices.DeleteFunc(ReplicasToCheckCertificates(ps.Input), func(id regions.ReplicaID) bool {
-		cert := ps.OwnSecrets.Certificates[id]
+		cert := ps.UserSecrets.Certificates[id]
 		file := leafCertificate(cert.File)
-		return file == nil || file.Equal(leafCertificate(cert.Shown))
+		return file == nil || file.Equal(leafCertificate(cert.Served))
 	})
 	if len(stale) > 0 && len(ps.Profile.Certificates.Reload) > 0 {
 		b.chainStep(Step{

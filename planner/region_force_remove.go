@@ -30,7 +30,7 @@ func (ps *planState) clustersToForceRemove() []string {
 // longer has. If there are any, the caller must ensure that all replicas in the other clusters are ready.
 func MembersToForceRemove(members regions.DatabaseMembers, clusters []string) regions.DatabaseMembers {
 	return slices.DeleteFunc(slices.Clone(members), func(m regions.DatabaseMember) bool {
-		return m.Gone || !slices.Contains(clusters, m.Replica.Cluster) && (m.Live || m.Address != "")
+		return m.Removed || !slices.Contains(clusters, m.Replica.Cluster) && (m.Live || m.Address != "")
 	})
 }
 
@@ -68,8 +68,8 @@ func forceRemoveMembers(ps *planState, b *planBuilder) {
 	down := ps.remainingReplicasDown()
 	b.chainStep(Step{
 		ID: "expel", Kind: KindForceRemoveMembers, Summary: "Remove the members in " + joinWithAnd(clusters) + " from the database",
-		Why: ps.describeForcedMembers(), Exposure: b.applyMembershipChange(ps, nil, ids),
-		Payload: Payload{Leavers: clusters, Down: down, MovesData: ps.removalMovesData()},
+		Why: ps.describeForcedMembers(), FaultTolerance: b.applyMembershipChange(ps, nil, ids),
+		Payload: Payload{RemovedClusters: clusters, Down: down, MovesData: ps.removalMovesData()},
 	})
 	b.addNote(ps.describeForcedRemovalCancellation(clusters))
 	if len(down) > 0 { // no health check can pass
@@ -169,7 +169,7 @@ func (p *pool) findForceRemovedMembers(ps *planState, removal replicas.Interrupt
 	}
 	for ordinal := range p.want {
 		switch id := p.replicaID(ordinal); {
-		case p.cluster.state.Record.MembershipChangeOf(id) != nil:
+		case p.cluster.state.Stored.MembershipChangeOf(id) != nil:
 		case len(replicas.DecommissioningMember(ps.databaseMembers(), id)) > 0:
 			p.cancellations = append(p.cancellations, ordinal)
 		case removal.HasRemoved(p.cluster.state, id):
@@ -185,7 +185,7 @@ func (in Input) interruptedRemovals() map[string]replicas.InterruptedRemoval {
 // membersToForceRemoveIn returns one member for each replica that only the plan's forced removal removes. Members without an address
 // count individually.
 func (ps *planState) membersToForceRemoveIn(p *Plan) regions.DatabaseMembers {
-	if !slices.ContainsFunc(p.Steps, func(s Step) bool { return len(s.Payload.Leavers) > 0 }) {
+	if !slices.ContainsFunc(p.Steps, func(s Step) bool { return len(s.Payload.RemovedClusters) > 0 }) {
 		return nil
 	}
 	counted := replicaIDs(ps.replicasToRemove())

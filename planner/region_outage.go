@@ -29,7 +29,8 @@ func refuseUnreachableMajority(ps *planState, b *planBuilder) {
 	if len(unreachable) == 0 {
 		return
 	}
-	lockQuorum := regions.ObservedLockQuorum(ps.Topology, ps.clusterStates).WithoutClusters(ClustersInRegions(ps.Topology, ps.Without))
+	lockQuorum := regions.ObservedLockQuorum(ps.Topology, ps.clusterStates).WithoutClusters(ClustersInRegions(ps.Topology,
+		ps.ExcludedRegions))
 	isReachable := func(cluster string) bool { return slices.Contains(b.plan.ReachableClusters(), cluster) }
 	switch {
 	case !ps.stage.IsInstalled():
@@ -97,7 +98,7 @@ func (p *Plan) GoalDuringDisruption() regions.Failure {
 	if len(p.UnavailableClusters()) > 0 {
 		return regions.FailureNone
 	}
-	return p.Promise.enforced().WhileUpdating
+	return p.Goal.enforced().WhileUpdating
 }
 
 func (b *planBuilder) deferStep(s Step, reason string) {
@@ -148,7 +149,7 @@ func dropUnneededAuxiliarySteps(ps *planState, b *planBuilder) {
 		}
 		slices.Sort(resolved)
 		s.Needs = slices.Compact(resolved)
-		if s.Traits().Serves {
+		if s.Traits().IsAuxiliary {
 			needs[s.ID] = s.Needs
 			continue
 		}

@@ -39,7 +39,7 @@ func assertUnreachableClusterSkipped(t *testing.T, p *planner.Plan, unreachable 
 	if !slices.ContainsFunc(p.Notes, func(n string) bool { return strings.HasPrefix(n, "cluster "+unreachable+" ") }) {
 		t.Errorf("no note names %s: %v", unreachable, p.Notes)
 	}
-	if !p.Promise.InForce {
+	if !p.Goal.Applies {
 		t.Error("no survival goal is in force, although an unreachable cluster may have data")
 	}
 	for _, s := range p.Steps {
@@ -48,8 +48,8 @@ func assertUnreachableClusterSkipped(t *testing.T, p *planner.Plan, unreachable 
 			t.Errorf("step %s is planned in the unreachable cluster", s.ID)
 		case s.Kind == planner.KindInit:
 			t.Errorf("step %s is planned while a cluster may have a database", s.ID)
-		case s.Disruptive() && s.Exposure.Survives["region"]:
-			t.Errorf("step %s relies on the unreachable cluster: %s", s.ID, s.Exposure)
+		case s.Disruptive() && s.FaultTolerance.Survives["region"]:
+			t.Errorf("step %s relies on the unreachable cluster: %s", s.ID, s.FaultTolerance)
 		}
 	}
 	for _, o := range p.Objects {
@@ -113,8 +113,8 @@ func TestUnreachableMajorityIsRefused(t *testing.T) {
 		t.Errorf("refused with %v", got)
 	}
 	in := w.buildInput()
-	in.Without = []string{"eu"}
-	if p := planner.Build(in); len(p.Refusals) > 0 || !slices.Equal(p.Without, in.Without) {
+	in.ExcludedRegions = []string{"eu"}
+	if p := planner.Build(in); len(p.Refusals) > 0 || !slices.Equal(p.ExcludedRegions, in.ExcludedRegions) {
 		t.Errorf("the plan does not proceed without eu:\n%s", formatPlan(p))
 	}
 }

@@ -11,9 +11,9 @@ import (
 
 // RebuiltCluster is a rebuilt cluster, with the previous clusters that it replaces.
 type RebuiltCluster struct {
-	Cluster string   `json:"cluster"`
-	UID     string   `json:"uid"`    // the UID that the user was shown
-	Former  []string `json:"former"` // the UIDs of the clusters that it replaces, sorted
+	Cluster      string   `json:"cluster"`
+	UID          string   `json:"uid"`    // the UID that the user was shown
+	PreviousUIDs []string `json:"former"` // the UIDs of the clusters that it replaces, sorted
 }
 
 // isDeclaredRebuilt reports whether the user declared that this cluster replaces the recorded one. The declaration applies only to the
@@ -25,8 +25,8 @@ func (in Input) isDeclaredRebuilt(state regions.ClusterState, recorded string) b
 }
 
 func mayBeRebuilt(state regions.ClusterState, recorded string) bool {
-	return state.IsEmpty() || state.Record.Clusters[state.Cluster] == state.UID ||
-		state.Record.Rebuilt[state.Cluster].ReplacesUID(recorded, state.UID)
+	return state.IsEmpty() || state.Stored.Clusters[state.Cluster] == state.UID ||
+		state.Stored.Rebuilt[state.Cluster].ReplacesUID(recorded, state.UID)
 }
 
 // RebuiltClusterUIDs returns Input.Rebuilt with the current UIDs filled in, so that another rebuild must be declared again.
@@ -55,7 +55,7 @@ func recordRebuiltClusters(ps *planState, b *planBuilder) {
 			ID: "rebuilt/" + s.name, Kind: KindHook, Region: s.region,
 			Summary: fmt.Sprintf("Record that cluster %s was rebuilt (new UID %s)", s.name, s.state.UID),
 			Why:     "replaces the cluster with UID " + strings.Join(previous, ", "),
-			Payload: Payload{Hook: HookRebuilt, Rebuilt: &RebuiltCluster{Cluster: s.name, UID: s.state.UID, Former: previous}},
+			Payload: Payload{Hook: HookRebuilt, Rebuilt: &RebuiltCluster{Cluster: s.name, UID: s.state.UID, PreviousUIDs: previous}},
 		}))
 	}
 }
@@ -64,8 +64,8 @@ func recordRebuiltClusters(ps *planState, b *planBuilder) {
 func previousUIDs(now regions.ClusterState, states []regions.ClusterState) []string {
 	var out []string
 	for _, s := range states {
-		rebuilt := s.Record.Rebuilt[now.Cluster]
-		out = append(append(out, s.Record.Clusters[now.Cluster], rebuilt.UID), rebuilt.Former...)
+		rebuilt := s.Stored.Rebuilt[now.Cluster]
+		out = append(append(out, s.Stored.Clusters[now.Cluster], rebuilt.UID), rebuilt.PreviousUIDs...)
 	}
 	slices.Sort(out)
 	return slices.DeleteFunc(slices.Compact(out), func(uid string) bool { return uid == "" || uid == now.UID })
@@ -76,8 +76,8 @@ func previousUIDs(now regions.ClusterState, states []regions.ClusterState) []str
 func (ps *planState) hasCurrentClusterUIDs(s *targetCluster) bool {
 	return !slices.ContainsFunc(ps.clusterStates, func(other regions.ClusterState) bool {
 		rebuilt := regions.LatestClusterRebuild(other.Cluster, ps.clusterStates)
-		return s.state.Record.Clusters[other.Cluster] != other.UID ||
-			rebuilt.UID == other.UID && other.UID != "" && s.state.Record.Rebuilt[other.Cluster].UID != other.UID
+		return s.state.Stored.Clusters[other.Cluster] != other.UID ||
+			rebuilt.UID == other.UID && other.UID != "" && s.state.Stored.Rebuilt[other.Cluster].UID != other.UID
 	})
 }
 
@@ -113,13 +113,13 @@ func refuseInvalidRebuiltFlag(ps *planState, b *planBuilder) {
 // isRecordedAsRebuilt reports whether any state ConfigMap marks the current cluster as rebuilt.
 func (ps *planState) isRecordedAsRebuilt(s *targetCluster) bool {
 	return slices.ContainsFunc(ps.clusterStates, func(other regions.ClusterState) bool {
-		return other.Record.Rebuilt[s.name].UID == s.state.UID
+		return other.Stored.Rebuilt[s.name].UID == s.state.UID
 	})
 }
 
 func (ps *planState) isRecordedByOtherCluster(s *targetCluster) bool {
 	return slices.ContainsFunc(ps.clusterStates, func(other regions.ClusterState) bool {
-		return other.Cluster != s.name && other.Record.Clusters[s.name] != ""
+		return other.Cluster != s.name && other.Stored.Clusters[s.name] != ""
 	})
 }
 
@@ -127,14 +127,15 @@ func (ps *planState) isRecordedByOtherCluster(s *targetCluster) bool {
 // but has lost its Lease. If the emptied and the unreachable clusters together form a quorum, no reachable cluster need know what they
 // agreed on.
 func refuseLostLockState(ps *planState, b *planBuilder) {
-	lockQuorum := regions.ObservedLockQuorum(ps.Topology, ps.clusterStates).WithoutClusters(ClustersInRegions(ps.Topology, ps.Without))
+	lockQuorum := regions.ObservedLockQuorum(ps.Topology, ps.clusterStates).WithoutClusters(ClustersInRegions(ps.Topology,
+		ps.ExcludedRegions))
 	isReachable := func(cluster string) bool { return slices.Contains(b.plan.ReachableClusters(), cluster) }
 	lostLease := func(cluster string) bool {
 		return slices.ContainsFunc(ps.clusters, func(s *targetCluster) bool {
 			return s.name == cluster && !s.isUnavailable() && s.state.IsEmpty() && (s.state.Lease == nil || s.state.Lease.Term == nil)
 		})
 	}
-	unreachable := slices.DeleteFunc(slices.Concat(lockQuorum.Voters, lockQuorum.Former), isReachable)
+	unreachable := slices.DeleteFunc(slices.Concat(lockQuorum.Voters, lockQuorum.PreviousVoters), isReachable)
 	emptied := slices.DeleteFunc(slices.Clone(lockQuorum.Voters), func(cluster string) bool { return !lostLease(cluster) })
 	if lockQuorum.Epoch == 0 || len(unreachable) == 0 || len(emptied) == 0 || !lockQuorum.HasMajority(isReachable) ||
 		!lockQuorum.HasMajority(func(cluster string) bool { return !isReachable(cluster) || lostLease(cluster) }) {
@@ -195,5 +196,5 @@ func (in Input) reachableStates() []regions.ClusterState {
 
 // recordedReplicasToRestore returns how many of the pool's replicas an earlier run set out to recreate in an emptied cluster.
 func (p *pool) recordedReplicasToRestore() int {
-	return p.cluster.state.Record.ReplicasBeingRestored(regions.PoolSize{Name: p.name, Replicas: p.want})
+	return p.cluster.state.Stored.ReplicasBeingRestored(regions.PoolSize{Name: p.name, Replicas: p.want})
 }

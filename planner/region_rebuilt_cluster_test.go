@@ -39,7 +39,7 @@ func TestRebuiltFlag(t *testing.T) {
 		{"the one on record", func(*fakeDeployment) {}, rebuiltUIDs{"use1": ""}, []string{"not-rebuilt"}},
 		{"something is in it", func(w *fakeDeployment) {
 			rebuildCluster("use1", "second")(w)
-			w.clusters["use1"].state.Claims = []regions.PVCState{{Name: "data-bank-0", Phase: "Bound"}}
+			w.clusters["use1"].state.PVCs = []regions.PVCState{{Name: "data-bank-0", Phase: "Bound"}}
 		}, rebuiltUIDs{"use1": ""}, []string{"wrong-cluster"}},
 		{
 			"it does not answer", func(w *fakeDeployment) { w.clusters["use1"].unreachable = "timed out" },

@@ -108,7 +108,7 @@ func removedClusterNames(removed []removedCluster) []string {
 // uninstallFromCluster deletes quorate's objects in a cluster without replicas. It keeps namespaces and volumes.
 func uninstallFromCluster(ps *planState, b *planBuilder, s *targetCluster) {
 	b.addParallel(b.deleteAllLoadBalancersSteps(ps, s, "the cluster has no members"))
-	noteUnownedInventory(b, s, s.state.Record.Inventory)
+	noteUnownedInventory(b, s, s.state.Stored.Inventory)
 	refs := slices.Concat(ps.objectsToUninstall(s), []regions.ObjectRef{
 		{APIVersion: "v1", Kind: "ConfigMap", Namespace: s.spec.Namespace, Name: regions.StateConfigMapName(b.plan.Deployment)},
 	})
@@ -121,7 +121,7 @@ func uninstallFromCluster(ps *planState, b *planBuilder, s *targetCluster) {
 		ID: s.name + "/withdraw", Kind: KindUninstallCluster, Cluster: s.name, Region: s.region,
 		Summary: fmt.Sprintf("Delete %s from %s", texts.Count(len(refs), "object"), s.name), Why: why, Payload: Payload{Objects: refs},
 	})
-	if len(s.state.Claims)+len(s.state.Kept) > 0 {
+	if len(s.state.PVCs)+len(s.state.RetainedPVCs) > 0 {
 		b.addNote(s.name + ": the cluster's PVs are retained; `quorate volumes` lists them and prints the commands to delete them")
 	}
 }
@@ -130,7 +130,7 @@ func uninstallFromCluster(ps *planState, b *planBuilder, s *targetCluster) {
 // recreate them.
 func (ps *planState) objectsToUninstall(s *targetCluster) []regions.ObjectRef {
 	deployment := ps.Topology.Metadata.Name
-	refs := slices.DeleteFunc(slices.Concat(s.ownedObjects(s.state.Record.Inventory), dnsServerAccessObjects(deployment, s)), mayHoldData)
+	refs := slices.DeleteFunc(slices.Concat(s.ownedObjects(s.state.Stored.Inventory), dnsServerAccessObjects(deployment, s)), mayHoldData)
 	add := func(version, kind string, names ...string) {
 		for _, name := range names {
 			refs = append(refs, regions.ObjectRef{APIVersion: version, Kind: kind, Namespace: s.spec.Namespace, Name: name})

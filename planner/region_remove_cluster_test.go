@@ -22,7 +22,7 @@ func (c *memberFixture) setLayoutRemovingClusters(layout string, extra ...string
 	var removed []regions.RemovedCluster
 	for _, k := range previous.OrderedClusters() {
 		if c.topology.RegionOf(k.Name) == "" {
-			k.Replicas, k.Leaves = 0, true
+			k.Replicas, k.IsBeingRemoved = 0, true
 			removed = append(removed, regions.RemovedCluster{Cluster: k, Region: previous.RegionOf(k.Name)})
 		}
 	}
@@ -41,14 +41,14 @@ func (c *memberFixture) setLayoutRemovingClusters(layout string, extra ...string
 func (c *memberFixture) excludeUnreachableRegion(region, cluster string) {
 	c.clusters[cluster].unreachable = "no route"
 	first := c.editInput
-	c.editInput = func(in *planner.Input) { first(in); in.Without = []string{region} }
+	c.editInput = func(in *planner.Input) { first(in); in.ExcludedRegions = []string{region} }
 }
 
 // wipeCluster deletes the deployment from a cluster and, with membersRemoved, its members from the database.
 func (c *memberFixture) wipeCluster(cluster string, membersRemoved bool) {
 	k := c.clusters[cluster]
 	clear(k.statefulSets)
-	k.state.Record = regions.StateConfigMap{}
+	k.state.Stored = regions.StateConfigMap{}
 	if membersRemoved {
 		c.members = slices.DeleteFunc(c.members, func(m regions.DatabaseMember) bool { return m.Replica.Cluster == cluster })
 	}
@@ -56,7 +56,7 @@ func (c *memberFixture) wipeCluster(cluster string, membersRemoved bool) {
 
 func (c *memberFixture) evacuateCluster(cluster string) {
 	for _, k := range c.clusters {
-		k.state.Record.Evacuations = map[string]regions.Evacuation{cluster: {On: true, By: "run", At: time.Unix(1, 0)}}
+		k.state.Stored.Evacuations = map[string]regions.Evacuation{cluster: {On: true, By: "run", At: time.Unix(1, 0)}}
 	}
 }
 
@@ -118,7 +118,7 @@ func TestClusterRemovalSteps(t *testing.T) {
 			assert.Assert(t, len(p.Refusals)+len(p.UnavailableClusters()) == 0, formatPlan(p))
 			assert.Equal(t, orderedChangeStepIDs(t, p), tt.want)
 			assert.Equal(t, p.Summary.Disruptive, 0)
-			assert.Assert(t, len(p.Leavers) == 1 && p.Leavers[0].Context == "ase1" && len(p.Outlook.Undo.Final) > 0)
+			assert.Assert(t, len(p.RemovedClusters) == 1 && p.RemovedClusters[0].Context == "ase1" && len(p.Estimate.Undo.Final) > 0)
 			assert.Assert(t, slices.Contains(planner.IntendedChanges(c.plannerInput(), p),
 				regions.Change{Kind: regions.ChangeClusterRemoved, Where: "ase1"}))
 			deletes := slices.DeleteFunc(p.DNS.Changes, func(c dns.Change) bool { return c.Action != dns.Delete })
@@ -216,7 +216,7 @@ func TestUnreachableClusterIsRemovedFirst(t *testing.T) {
 func TestClusterRemovalDeletesOnlyOwnedObjects(t *testing.T) {
 	c := newMemberFixture(t, "etcd", fourRegionLayout)
 	c.setLayoutRemovingClusters(fiveReplicaLayout)
-	record := &c.clusters["ase1"].state.Record
+	record := &c.clusters["ase1"].state.Stored
 	record.Inventory = append(record.Inventory,
 		regions.ObjectRef{APIVersion: "v1", Kind: "Secret", Namespace: "kube-system", Name: "token"},
 		regions.ObjectRef{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: "bank", Name: "data"})
@@ -234,7 +234,7 @@ func TestClusterRemovalDeletesOnlyOwnedObjects(t *testing.T) {
 // A run that crashed while unregistering a cluster leaves some state ConfigMaps that still list it.
 func TestRemovedClusterIsDroppedFromLastStateConfigMap(t *testing.T) {
 	c := newMemberFixture(t, "etcd", fiveReplicaLayout)
-	c.clusters["usw1"].state.Record.Clusters["ase1"] = "uid-ase1"
+	c.clusters["usw1"].state.Stored.Clusters["ase1"] = "uid-ase1"
 	p := c.buildCommandPlan()
 	assert.Assert(t, len(p.Steps) == 1 && p.Steps[0].ID == "usw1/apply" && len(p.Refusals) == 0, formatPlan(p))
 }

@@ -35,7 +35,7 @@ func (l RemovedClusterView) LeavesTombstone() bool {
 // UntouchedRemovedClusters returns the removed clusters in which the plan changes nothing.
 func (p *Plan) UntouchedRemovedClusters() []string {
 	var out []string
-	for _, l := range p.Leavers {
+	for _, l := range p.RemovedClusters {
 		if l.Untouched != "" {
 			out = append(out, l.Name)
 		}
@@ -77,9 +77,9 @@ func findRemovedClusters(in Input) ([]removedCluster, Input) {
 			UID: regions.ClustersMissingFromTopology(regions.WithoutRemovedClusters(in.Topology), in.remainingStates())[c.Name],
 		}}
 		evacuation, evacuated := EvacuationOf(c.Name, in.Observed, in.Now)
-		l.evacuated = evacuated && evacuation.Doubt == "" && evacuation.Until.IsZero()
+		l.evacuated = evacuated && evacuation.Unconfirmed == "" && evacuation.Until.IsZero()
 		switch {
-		case observed.Unreachable != "" && (l.evacuated || slices.Contains(in.Without, l.Region)):
+		case observed.Unreachable != "" && (l.evacuated || slices.Contains(in.ExcludedRegions, l.Region)):
 			l.lost, l.Untouched = true, observed.Unreachable
 		case observed.Unreachable == "" && observed.State.IsEmpty():
 			l.Untouched = reasonClusterEmpty
@@ -133,7 +133,7 @@ func (ps *planState) removedClustersHaveReplicas() bool {
 
 func listRemovedClusters(ps *planState, b *planBuilder) {
 	for _, l := range ps.removedClusters {
-		b.plan.Leavers = append(b.plan.Leavers, l.RemovedClusterView)
+		b.plan.RemovedClusters = append(b.plan.RemovedClusters, l.RemovedClusterView)
 		b.addNote(fmt.Sprintf("cluster %s (context %s, namespace %s) will be removed from the deployment, because it is no longer in the "+
 			"topology", l.Name, ShellQuote(texts.SafeValue(l.Context)), l.Namespace))
 	}
@@ -183,7 +183,7 @@ func refuseUnknownClusters(ps *planState, b *planBuilder) {
 	}
 	recordedIn := map[string][]string{}
 	for _, state := range ps.clusterStates {
-		for _, name := range StaleClusterEntries(ps.fullTopology, state.Record, dropped) {
+		for _, name := range StaleClusterEntries(ps.fullTopology, state.Stored, dropped) {
 			recordedIn[name] = append(recordedIn[name], state.Cluster)
 		}
 	}
@@ -224,7 +224,7 @@ func addBackToTopologyHint(clusters ...string) string {
 
 // refuseOrphanedPods refuses to remove a cluster with pods that no StatefulSet would terminate.
 func refuseOrphanedPods(_ *planState, b *planBuilder, s *targetCluster) {
-	isOrphan := func(r replicas.Replica) bool { return r.IsLive() && r.Pod.Loose != nil }
+	isOrphan := func(r replicas.Replica) bool { return r.IsLive() && r.Pod.Orphaned != nil }
 	if orphans := replicas.IDs(replicas.WithReadReplicas(s.state), isOrphan); len(orphans) > 0 {
 		b.addRefusal(Refusal{
 			Code: "set-gone", Cluster: s.name, Message: fmt.Sprintf("pod %s is orphaned: it has no StatefulSet", orphans[0]),
@@ -236,12 +236,12 @@ func refuseOrphanedPods(_ *planState, b *planBuilder, s *targetCluster) {
 // clusterRemovalDrift returns the cluster removals that are not in the saved plan.
 func (s *SavedPlan) clusterRemovalDrift(fresh *Plan) []Drift {
 	var out []Drift
-	for _, now := range fresh.Leavers {
+	for _, now := range fresh.RemovedClusters {
 		same := func(was RemovedClusterView) bool {
 			was.Untouched, was.UID = now.Untouched, cmp.Or(was.UID, now.UID)
 			return was == now
 		}
-		if !slices.ContainsFunc(s.Leavers, same) {
+		if !slices.ContainsFunc(s.RemovedClusters, same) {
 			out = append(out, Drift{"cluster", now.Name, "the cluster would now be removed from the deployment, which is not in the " +
 				"saved plan"})
 		}

@@ -55,7 +55,7 @@ func SeparateTombstonedClusters(in Input) Input {
 		in.Tombstoned = append(in.Tombstoned, c)
 	}
 	survives := func(s regions.ClusterState) bool {
-		return len(s.Record.Clusters) > 0 && !slices.Contains(listed, s.Cluster)
+		return len(s.Stored.Clusters) > 0 && !slices.Contains(listed, s.Cluster)
 	}
 	if len(listed) == 0 || !slices.ContainsFunc(in.remainingStates(), survives) {
 		return in
@@ -82,7 +82,7 @@ func (in Input) RecoverKeepCommand() string {
 	}
 	states := in.remainingStates()
 	current := lists.Filter(regions.ClusterNames(regions.WithoutRemovedClusters(in.Topology)), func(name string) bool {
-		return slices.ContainsFunc(states, func(s regions.ClusterState) bool { return s.Record.Clusters[name] != "" })
+		return slices.ContainsFunc(states, func(s regions.ClusterState) bool { return s.Stored.Clusters[name] != "" })
 	})
 	// An outdated file lacks the clusters that joined later, and the command would fence those.
 	joined := regions.ClustersMissingFromTopology(regions.WithoutRemovedClusters(cmp.Or(in.FileTopology, in.Topology)), states)

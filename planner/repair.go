@@ -81,7 +81,7 @@ func (ps *planState) countUnverifiedUpdates(unverified string) int {
 // unverifiedRun returns the run that changed replicas but stopped before its final health check, or "".
 func (ps *planState) unverifiedRun() string {
 	for _, s := range ps.clusterStates {
-		if run := s.Record.Database.Unverified; run != "" {
+		if run := s.Stored.Database.Unverified; run != "" {
 			return run
 		}
 	}

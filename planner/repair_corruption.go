@@ -69,7 +69,7 @@ func (ps *planState) findCorruption() *Corruption {
 	if cfg == nil || !ps.hasCorruptionAlarm() {
 		return nil
 	}
-	corrupt := slices.DeleteFunc(slices.Clone(members), func(m regions.DatabaseMember) bool { return m.Gone || !m.Corrupt })
+	corrupt := slices.DeleteFunc(slices.Clone(members), func(m regions.DatabaseMember) bool { return m.Removed || !m.Corrupt })
 	out, intact := &Corruption{Alarm: cfg.Advice.Alarm, Replicas: replicasOfMembers(corrupt)}, ps.connectedVoters()
 	if out.NeedsRestore = 2*len(intact) <= len(votingMembers(members)); out.NeedsRestore {
 		running := slices.DeleteFunc(replicasOfMembers(members), func(id regions.ReplicaID) bool { return !ps.observe(id).IsRunning() })
@@ -120,7 +120,7 @@ func (ps *planState) hasCorruptionAlarm() bool {
 }
 
 func votingMembers(members regions.DatabaseMembers) regions.DatabaseMembers {
-	return slices.DeleteFunc(slices.Clone(members), func(m regions.DatabaseMember) bool { return m.Gone || m.Learner })
+	return slices.DeleteFunc(slices.Clone(members), func(m regions.DatabaseMember) bool { return m.Removed || m.Learner })
 }
 
 // connectedVoters returns the voters that are ready and not corrupt. A corruption alarm fails the readiness probe of every member,
@@ -187,7 +187,7 @@ func disarmCorruptionAlarm(r replacement, b *planBuilder) {
 			Payload: Payload{Hook: HookDisarm, Replaces: true, Targets: []regions.ReplicaID{r.id()}},
 		})
 		b.markRecovered(replicasOfMembers(r.planState.connectedVoters())...)
-		b.plan.Promise.Now = b.members.FaultTolerance(r.id()) // the unready members have been voting all along
+		b.plan.Goal.Now = b.members.FaultTolerance(r.id()) // the unready members have been voting all along
 		return
 	}
 	// An interrupted run may have disarmed it moments ago. The final health check must not be skipped because of that.

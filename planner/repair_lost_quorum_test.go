@@ -51,7 +51,7 @@ func TestReplicasStartInParallelOnlyWithoutQuorum(t *testing.T) {
 			return none(id)
 		}},
 		"one pod reports a quorum": {answer: func(id regions.ReplicaID) dboutput.QuorumStatus {
-			return dboutput.QuorumStatus{Replica: id, Serves: id.Ordinal == 2}
+			return dboutput.QuorumStatus{Replica: id, HasQuorumRead: id.Ordinal == 2}
 		}},
 		"no pod runs": {change: loseLastCluster, together: true},
 		"no pod runs in the reachable " +

@@ -56,7 +56,7 @@ func (ps *planState) trustsExpiredCA() bool {
 	isHealthy := ps.Evidence.IsKnown(evidence.Health) && !ps.Health.FailsEverywhere && len(ps.Health.Unhealthy) == 0 &&
 		len(DownReplicas(ps.clusterStates)) == 0
 	return ps.Profile.Certificates.TrustedAtStart && !isHealthy && slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
-		return s.Certificates != nil && certificates.HasExpiredCA(cmp.Or(s.Record.Trust.Trusted, s.Certificates.Trusted), ps.Now)
+		return s.Certificates != nil && certificates.HasExpiredCA(cmp.Or(s.Stored.Trust.Trusted, s.Certificates.Trusted), ps.Now)
 	})
 }
 

@@ -103,7 +103,7 @@ func BuildRecovery(in Input, request RecoveryRequest) *Plan {
 // newRecoveryState returns the state of the remaining clusters.
 func newRecoveryState(whole Input) *planState {
 	in := WithoutRemovedClusters(whole)
-	in.Former = nil // all replicas start together, with the topology's pod template
+	in.PreviousTemplates = nil // all replicas start together, with the topology's pod template
 	in.ForceManagers = slices.Concat(in.ForceManagers, conflictingGitOpsManagers(in))
 	if !regions.ObservedLockQuorum(whole.Topology, in.reachableStates()).HasMajority(in.hasCluster) {
 		// `quorate region restore` could not get the lock, so this plan ends any evacuation itself.
@@ -160,15 +160,15 @@ func (r *recoveryPlanner) summariseRecovery(ps *planState, p *Plan) {
 		if s.Traits().Replicas == EffectAdds {
 			p.Summary.Added += len(s.Payload.Targets)
 		}
-		if s.Traits().Gate {
-			p.Steps[i].Exposure = nil // no step before it has a fault tolerance to compare with
+		if s.Traits().IsHealthCheck {
+			p.Steps[i].FaultTolerance = nil // no step before it has a fault tolerance to compare with
 		}
 	}
-	if p.Outlook == nil {
+	if p.Estimate == nil {
 		return
 	}
-	p.Outlook.Waits = nil // neither pauses, approvals nor maintenance windows apply
-	p.Outlook.Undo = r.undoInstructions(ps, p)
+	p.Estimate.Waits = nil // neither pauses, approvals nor maintenance windows apply
+	p.Estimate.Undo = r.undoInstructions(ps, p)
 }
 
 func (r *recoveryPlanner) undoInstructions(ps *planState, p *Plan) Undo {
@@ -182,7 +182,7 @@ func (r *recoveryPlanner) undoInstructions(ps *planState, p *Plan) Undo {
 	case r.DatabaseID != "" && ps.hasDatabaseID():
 		return Undo{Final: []string{"the recorded database ID " + texts.SafeValue(ps.databaseID()) + " is replaced"}}
 	}
-	return p.Outlook.Undo
+	return p.Estimate.Undo
 }
 
 const undoRestore = "quorate backup restore --undo"
@@ -202,7 +202,7 @@ func recoveryChanges(p *Plan) []regions.Change {
 	for _, cluster := range p.Recovery.Stopped {
 		out = append(out, regions.Change{Kind: regions.ChangeFenced, Where: cluster})
 	}
-	for _, l := range p.Leavers {
+	for _, l := range p.RemovedClusters {
 		out = append(out, regions.Change{Kind: regions.ChangeClusterRemoved, Where: l.Name})
 	}
 	return out

@@ -16,9 +16,9 @@ func TestRestoreIntoNewClustersAnnouncesTheCA(t *testing.T) {
 		resumed, want bool
 	}{
 		"no CA":                         {want: true},
-		"the Secret was restored":       {ca: planner.CA{Kept: "pem"}},
-		"an earlier attempt created it": {ca: planner.CA{Kept: "pem"}, resumed: true, want: true},
-		"resumed with a saved CA":       {ca: planner.CA{Kept: "pem", Supplied: true}, resumed: true},
+		"the Secret was restored":       {ca: planner.CA{Retained: "pem"}},
+		"an earlier attempt created it": {ca: planner.CA{Retained: "pem"}, resumed: true, want: true},
+		"resumed with a saved CA":       {ca: planner.CA{Retained: "pem", Supplied: true}, resumed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newRecoveryFixture(t, "etcd", threeMemberLayout)
@@ -30,9 +30,9 @@ func TestRestoreIntoNewClustersAnnouncesTheCA(t *testing.T) {
 			}
 			if c.resumed {
 				f.recordRestore(regions.RestoreSwitching)
-				f.state("euw1").Record.Restore.NewCA = true
+				f.state("euw1").Stored.Restore.NewCA = true
 			}
-			f.in.CA, f.in.CA.Asked = c.ca, true
+			f.in.CA, f.in.CA.WasRead = c.ca, true
 			assert.DeepEqual(t, f.distinctRefusalCodes(), []string{})
 			assert.Equal(t, f.buildPlan().Recovery.NewCA, c.want)
 		})

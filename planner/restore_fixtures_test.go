@@ -34,14 +34,14 @@ func newRecoveryFixture(t *testing.T, profile, layout string) *recoveryFixture {
 	f.request.Operation = planner.OperationRecover
 	for i := range f.in.Observed {
 		state := &f.in.Observed[i].State
-		state.Record.Database.ClusterID = recordedDatabaseID
-		for j := range state.Claims {
-			pvc := &state.Claims[j]
+		state.Stored.Database.ClusterID = recordedDatabaseID
+		for j := range state.PVCs {
+			pvc := &state.PVCs[j]
 			pvc.UID, pvc.Volume = "uid-"+pvc.Name, "old-"+pvc.Name
 		}
 		for _, pod := range state.Pods {
 			f.in.Reports = append(f.in.Reports, regions.ReplicaReport{
-				Replica: pod.ID, Serves: true, DatabaseID: recordedDatabaseID, Revision: 50, Members: c.members,
+				Replica: pod.ID, HasQuorumRead: true, DatabaseID: recordedDatabaseID, Revision: 50, Members: c.members,
 			})
 		}
 	}
@@ -114,7 +114,7 @@ func (f *recoveryFixture) editReports(clusters string, edit func(*regions.Replic
 	}
 }
 
-func withoutLeader(r *regions.ReplicaReport) { r.Serves, r.NoLeader = false, true }
+func withoutLeader(r *regions.ReplicaReport) { r.HasQuorumRead, r.NoLeader = false, true }
 
 func withFailedExec(r *regions.ReplicaReport) {
 	*r = regions.ReplicaReport{Replica: r.Replica, Unqueried: true, Problem: "exec is forbidden"}
@@ -122,13 +122,13 @@ func withFailedExec(r *regions.ReplicaReport) {
 
 // withLeaderButNoReads is the report during a corruption alarm.
 func withLeaderButNoReads(r *regions.ReplicaReport) {
-	r.Serves, r.NoLeader, r.HasLeader = false, false, true
+	r.HasQuorumRead, r.NoLeader, r.HasLeader = false, false, true
 }
 
 // formOwnGroup gives a cluster's replicas a quorum among themselves under the same database ID, like a manual repair.
 func (f *recoveryFixture) formOwnGroup(cluster string) {
 	f.editReports(cluster, func(r *regions.ReplicaReport) {
-		r.Serves, r.NoLeader = true, false
+		r.HasQuorumRead, r.NoLeader = true, false
 		r.Members = lists.Filter(f.members, func(m regions.DatabaseMember) bool { return m.Replica.Cluster == cluster })
 	})
 }
@@ -166,14 +166,14 @@ func (f *recoveryFixture) recordRestore(phase regions.RestorePhase) {
 			Previous: planner.ReplicaVolumes(*state, f.in.Now), Data: &regions.RestoredData{Revision: 40, StartRevision: 1000},
 		}
 		for _, v := range record.Previous {
-			v.UID, v.Volume, v.Staged = testRestoreID, "new-"+v.Claim, true
+			v.UID, v.Volume, v.Staged = testRestoreID, "new-"+v.PVC, true
 			record.Incoming = append(record.Incoming, v)
 		}
-		state.Record.Restore = record
+		state.Stored.Restore = record
 		if phase != regions.RestoreSwitching {
 			f.retainVolumes(name)
 			for _, v := range record.Incoming {
-				state.Claims = append(state.Claims, regions.PVCState{Name: v.Claim, UID: "uid-" + v.Volume, Volume: v.Volume})
+				state.PVCs = append(state.PVCs, regions.PVCState{Name: v.PVC, UID: "uid-" + v.Volume, Volume: v.Volume})
 			}
 		}
 	}
@@ -183,9 +183,10 @@ func (f *recoveryFixture) recordRestore(phase regions.RestorePhase) {
 func (f *recoveryFixture) retainVolumes(cluster string) {
 	state := f.state(cluster)
 	for _, v := range planner.ReplicaVolumes(*state, f.in.Now) {
-		state.Kept = append(state.Kept, regions.RetainedVolume{Claim: v.RetainedPVCName(), Replica: v.Replica, Volume: v.Volume})
+		state.RetainedPVCs = append(state.RetainedPVCs, regions.RetainedVolume{PVC: v.RetainedPVCName(), Replica: v.Replica,
+			Volume: v.Volume})
 	}
-	state.Claims = nil
+	state.PVCs = nil
 }
 
 func (f *recoveryFixture) stopReplicas(cluster string) {
@@ -200,7 +201,7 @@ func (f *recoveryFixture) stopReplicas(cluster string) {
 // markFenced records the first write of a run that fences the cluster.
 func (f *recoveryFixture) markFenced(cluster string) {
 	state := f.state(cluster)
-	state.Record.Restore = &regions.RestoreRecord{
+	state.Stored.Restore = &regions.RestoreRecord{
 		ID: testRestoreID, Phase: regions.RestoreFenced, PreviousID: recordedDatabaseID, Previous: planner.ReplicaVolumes(*state, f.in.Now),
 	}
 }
@@ -214,7 +215,7 @@ func (f *recoveryFixture) fence(cluster string) {
 // recordRemoval replaces the lost clusters with tombstones in the remaining ones.
 func (f *recoveryFixture) recordRemoval() {
 	for _, name := range f.remainingClusters() {
-		record := &f.state(name).Record
+		record := &f.state(name).Stored
 		for _, lost := range f.request.Lost {
 			record.Tombstones = record.Tombstones.With(regions.Tombstone{
 				Name: lost, Region: f.in.Topology.RegionOf(lost), Context: lost, Namespace: "bank", UID: "uid-" + lost,

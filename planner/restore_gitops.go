@@ -61,7 +61,7 @@ func refuseReconciledRecovery(ps *planState, b *planBuilder) {
 	const suspend = "suspend reconciliation in every remaining cluster"
 	for _, s := range ps.clusters {
 		switch o := s.observation; {
-		case clusterController(o) == "" || len(recovery.Members)+len(b.plan.Leavers) == 0:
+		case clusterController(o) == "" || len(recovery.Members)+len(b.plan.RemovedClusters) == 0:
 			continue
 		case recovery.ReplacesData && mayBeScaledByController(o):
 			refuse(o, "would start replicas while their volumes are exchanged, because it sets spec.replicas", suspend)

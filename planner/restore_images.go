@@ -69,7 +69,7 @@ func (ps *planState) imagesOfCurrentVolumes() map[string]string {
 // imagesOfIncomingData returns the images that may have written the data on which a pool's replicas will start.
 func (op *restoreOperation) imagesOfIncomingData(p *pool, fromSnapshot bool) []string {
 	state, image := p.cluster.state, ""
-	switch record := state.Record.Restore; {
+	switch record := state.Stored.Restore; {
 	case !op.undoes && op.isStaged():
 		return knownImages(record.Image)
 	case fromSnapshot:

@@ -33,13 +33,13 @@ func findLostClusters(in Input) []lostCluster {
 
 // isRegistered reports whether a remaining cluster still lists the lost one.
 func (ps *planState) isRegistered(l lostCluster) bool {
-	return slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Clusters[l.Name] != "" })
+	return slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Stored.Clusters[l.Name] != "" })
 }
 
 // isRemoved reports whether an earlier run has finished removing the lost cluster.
 func (ps *planState) isRemoved(l lostCluster) bool {
 	return !ps.isRegistered(l) && slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
-		return slices.ContainsFunc(s.Record.Tombstones, func(t regions.Tombstone) bool { return t.Name == l.Name })
+		return slices.ContainsFunc(s.Stored.Tombstones, func(t regions.Tombstone) bool { return t.Name == l.Name })
 	})
 }
 
@@ -66,7 +66,7 @@ func (r *recoveryPlanner) fenceClusters(ps *planState, b *planBuilder, lost []lo
 		if l.Unreachable != "" {
 			continue
 		}
-		if obstacle == "" && slices.Contains(l.State.NotLooked, regions.UnreadNodes) {
+		if obstacle == "" && slices.Contains(l.State.Forbidden, regions.UnreadNodes) {
 			b.addNote(l.Name + ": no permission to list nodes, so quorate did not check for replicas that keep running on a failed node")
 		}
 		recovery.Stopped = append(recovery.Stopped, l.Name)
@@ -83,7 +83,7 @@ func (r *recoveryPlanner) fenceClusters(ps *planState, b *planBuilder, lost []lo
 
 // isMarkedFenced reports whether a run has begun to fence the cluster.
 func (l lostCluster) isMarkedFenced() bool {
-	record := l.State.Record.Restore
+	record := l.State.Stored.Restore
 	return record != nil && record.Phase == regions.RestoreFenced
 }
 
@@ -98,7 +98,7 @@ func (l lostCluster) fencingObstacle() string {
 	if l.Unreachable != "" {
 		return "it is unreachable (" + texts.SafeLine(l.Unreachable) + ")"
 	}
-	for _, ref := range l.State.Record.Inventory {
+	for _, ref := range l.State.Stored.Inventory {
 		if ref.IsBuiltinKind("StatefulSet") && !slices.Contains(l.State.Pools, ref.Name) && FindStatefulSet(l.State, ref.Name) == nil {
 			return "it has StatefulSet " + texts.SafeValue(ref.Name) + ", which is missing from the topology"
 		}
@@ -146,7 +146,7 @@ func (r *recoveryPlanner) removeLostClusters(ps *planState, b *planBuilder) {
 	for _, l := range pending {
 		view := l.RemovedClusterView
 		view.UID, view.Untouched = ps.recordedUIDOf(l), "declared lost"
-		b.plan.Leavers = append(b.plan.Leavers, view)
+		b.plan.RemovedClusters = append(b.plan.RemovedClusters, view)
 		b.chainStep(Step{
 			ID: l.Name + "/forget", Kind: KindUnregisterCluster, Cluster: l.Name, Region: l.Region,
 			Summary: "Remove " + l.Name + " from the state ConfigMaps", Why: "leaves a tombstone, so that its return is detected",

@@ -120,7 +120,7 @@ func (op *restoreOperation) addBootstrapSteps(b *planBuilder) {
 		return Step{
 			ID: s.name + "/open", Kind: KindMemberList, Cluster: s.name, Region: s.region,
 			Summary: "Enable database bootstrap in " + s.name, Why: "a new group rejects the lost members",
-			Payload: Payload{Founds: true, Recovers: op.id},
+			Payload: Payload{Bootstraps: true, Recovers: op.id},
 		}
 	}))
 }

@@ -19,9 +19,9 @@ func (r *recoveryPlanner) planRecover(ps *planState, b *planBuilder) {
 	if r.requireSnapshotOfOtherSide(ps, b); len(b.plan.Refusals) > 0 {
 		return
 	}
-	unfinished := lists.Filter(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Restore.IsUnfinished() })
+	unfinished := lists.Filter(ps.clusterStates, func(s regions.ClusterState) bool { return s.Stored.Restore.IsUnfinished() })
 	for _, s := range unfinished {
-		if record := s.Record.Restore; !r.canContinue(*record) {
+		if record := s.Stored.Restore; !r.canContinue(*record) {
 			b.addRefusal(UnfinishedRestoreRefusal(s.Cluster, *record))
 			return
 		}
@@ -56,7 +56,7 @@ func (ps *planState) survivorReports() []regions.ReplicaReport {
 	return lists.Filter(ps.Reports, func(r regions.ReplicaReport) bool { return ps.findCluster(r.Replica.Cluster) != nil })
 }
 
-func serves(r regions.ReplicaReport) bool { return r.Serves }
+func serves(r regions.ReplicaReport) bool { return r.HasQuorumRead }
 
 // survivorsServe reports whether a replica in the remaining clusters has a quorum. Without a quorum check, all must be ready.
 func (ps *planState) survivorsServe() bool {
@@ -135,7 +135,7 @@ func (r *recoveryPlanner) checkDatabaseID(ps *planState, b *planBuilder) {
 	expected := cmp.Or(r.DatabaseID, ps.databaseID())
 	reports := ps.survivorReports()
 	at := slices.IndexFunc(reports, func(report regions.ReplicaReport) bool {
-		return expected != "" && report.DatabaseID != "" && report.DatabaseID != expected && (report.Serves || r.DatabaseID != "")
+		return expected != "" && report.DatabaseID != "" && report.DatabaseID != expected && (report.HasQuorumRead || r.DatabaseID != "")
 	})
 	switch {
 	case at >= 0:
@@ -147,12 +147,12 @@ func (r *recoveryPlanner) checkDatabaseID(ps *planState, b *planBuilder) {
 				"command with --accept-database-id " + id + ". Otherwise, stop the replicas of the wrong database",
 		})
 	case r.DatabaseID == "":
-	case !slices.ContainsFunc(reports, func(v regions.ReplicaReport) bool { return v.Serves && v.DatabaseID == r.DatabaseID }):
+	case !slices.ContainsFunc(reports, func(v regions.ReplicaReport) bool { return v.HasQuorumRead && v.DatabaseID == r.DatabaseID }):
 		b.addRefusal(Refusal{
 			Code: codeOtherDatabase, Message: "no replica with a quorum reports database ID " + texts.SafeValue(r.DatabaseID),
 			Hint: "start the restored database first. `quorate status` shows the ID that its replicas report",
 		})
-	case slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Record.Database.ClusterID != r.DatabaseID }):
+	case slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return s.Stored.Database.ClusterID != r.DatabaseID }):
 		b.chainStep(Step{
 			ID: "accept", Kind: KindHook, Summary: "Record database ID " + texts.SafeValue(r.DatabaseID), Why: "accepted by the user",
 			Payload: Payload{Hook: HookAcceptID, DatabaseID: r.DatabaseID},
@@ -177,7 +177,7 @@ func (r *recoveryPlanner) removeLostMembers(ps *planState, b *planBuilder) {
 	r.refuseNeedlessRemoval(ps, b, serving[at].Members)
 	b.chainStep(Step{
 		ID: "expel", Kind: KindForceRemoveMembers, Summary: "Remove the members in " + joinWithAnd(r.Lost) + " from the database",
-		Why: "the remaining members have a quorum, so nothing is rebuilt", Exposure: new(b.members.FaultTolerance()),
-		Payload: Payload{Leavers: r.Lost},
+		Why: "the remaining members have a quorum, so nothing is rebuilt", FaultTolerance: new(b.members.FaultTolerance()),
+		Payload: Payload{RemovedClusters: r.Lost},
 	})
 }

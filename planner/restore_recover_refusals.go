@@ -58,7 +58,7 @@ func (r *recoveryPlanner) refuseServingLostClusters(ps *planState, b *planBuilde
 		case !r.ChoosesSide:
 			refusal.Message = fmt.Sprintf("%s has a quorum, so its cluster is not lost, and it may be accepting writes", report.Replica)
 			refusal.Hint = servingLostClusterHint(ps.survivorReports(), report)
-		case report.Serves:
+		case report.HasQuorumRead:
 			b.plan.Recovery.Serving = cmp.Or(b.plan.Recovery.Serving, report.Replica)
 			continue
 		default:
@@ -85,7 +85,7 @@ func servingLostClusterHint(survivors []regions.ReplicaReport, serving regions.R
 // same database ID, but then one of them has dropped the other from its member list.
 func mayBeSameGroup(a, b regions.ReplicaReport) bool {
 	mayList := func(members regions.DatabaseMembers, id regions.ReplicaID) bool {
-		return members == nil || slices.ContainsFunc(members, func(m regions.DatabaseMember) bool { return m.Replica == id && !m.Gone })
+		return members == nil || slices.ContainsFunc(members, func(m regions.DatabaseMember) bool { return m.Replica == id && !m.Removed })
 	}
 	return (a.DatabaseID == b.DatabaseID || a.DatabaseID == "" || b.DatabaseID == "") &&
 		mayList(a.Members, b.Replica) && mayList(b.Members, a.Replica)
@@ -133,7 +133,7 @@ func (r *recoveryPlanner) refuseRebuildWithQuorum(ps *planState, b *planBuilder)
 			b.addRefusal(Refusal{
 				Code: codeHasQuorum, Cluster: report.Replica.Cluster,
 				Message: fmt.Sprintf("%s has a quorum, so the database must not be rebuilt", report.Replica),
-				Hint:    r.hintAfterQuorumFound(ps.findCluster(report.Replica.Cluster).state.Record.Restore),
+				Hint:    r.hintAfterQuorumFound(ps.findCluster(report.Replica.Cluster).state.Stored.Restore),
 			})
 			return
 		case report.Unqueried && ps.isReady(report.Replica):
@@ -180,7 +180,7 @@ func (r *recoveryPlanner) refuseRebuildWithoutSource(ps *planState, b *planBuild
 	recorded, err := PreviousDatabaseID(ps.clusterStates)
 	for _, report := range ps.survivorReports() {
 		// In an unfinished recovery, a running replica may have a restored volume instead of the one that is read.
-		isRestoring := ps.findCluster(report.Replica.Cluster).state.Record.Restore.IsUnfinished()
+		isRestoring := ps.findCluster(report.Replica.Cluster).state.Stored.Restore.IsUnfinished()
 		if recorded != "" && report.DatabaseID != "" && report.DatabaseID != recorded && !isRestoring {
 			if sources = lists.Difference(sources, []regions.ReplicaID{report.Replica}); len(sources) == 0 {
 				refuse(codeOtherDatabase, "no surviving replica has the recorded database ID "+texts.SafeValue(recorded), viaBackup)
@@ -200,8 +200,8 @@ func (r *recoveryPlanner) refuseRebuildWithoutSource(ps *planState, b *planBuild
 func PreviousDatabaseID(states []regions.ClusterState) (string, error) {
 	states = slices.Clone(states)
 	for i, state := range states {
-		if record := state.Record.Restore; record.IsUnfinished() {
-			states[i].Record.Database.ClusterID = record.PreviousID
+		if record := state.Stored.Restore; record.IsUnfinished() {
+			states[i].Stored.Database.ClusterID = record.PreviousID
 		}
 	}
 	return regions.RecordedDatabaseID(states)
@@ -211,7 +211,7 @@ func PreviousDatabaseID(states []regions.ClusterState) (string, error) {
 // goal, or if those members are evidently running. An unreachable API server does not stop its replicas.
 func (r *recoveryPlanner) refuseNeedlessRemoval(ps *planState, b *planBuilder, members regions.DatabaseMembers) {
 	isRemaining := func(cluster string) bool { return ps.findCluster(cluster) != nil }
-	voters := lists.Filter(members, func(m regions.DatabaseMember) bool { return !m.Gone && !m.Learner })
+	voters := lists.Filter(members, func(m regions.DatabaseMember) bool { return !m.Removed && !m.Learner })
 	lost := MembersToForceRemove(voters, r.Lost)
 	switch {
 	case !r.ChoosesSide && regions.ObservedLockQuorum(r.fullTopology, ps.clusterStates).HasMajority(isRemaining):

@@ -18,7 +18,7 @@ const (
 // refuseDuringRestore refuses every other plan while a cluster's volumes may belong to two databases.
 func refuseDuringRestore(ps *planState, b *planBuilder) {
 	for _, state := range ps.reachableStates() {
-		if record := state.Record.Restore; record.IsUnfinished() {
+		if record := state.Stored.Restore; record.IsUnfinished() {
 			b.plan.Refusals = []Refusal{UnfinishedRestoreRefusal(state.Cluster, *record)} // the others are only its symptoms
 			return
 		}

@@ -41,7 +41,7 @@ func editReportsIn(clusters string, edit func(*regions.ReplicaReport)) func(*rec
 	return func(f *recoveryFixture) { f.editReports(clusters, edit) }
 }
 
-func withServing(r *regions.ReplicaReport) { r.Serves, r.NoLeader = true, false }
+func withServing(r *regions.ReplicaReport) { r.HasQuorumRead, r.NoLeader = true, false }
 
 func withDatabaseID(id string) func(*regions.ReplicaReport) {
 	return func(r *regions.ReplicaReport) { r.DatabaseID = id }
@@ -146,7 +146,7 @@ func TestRecoverIsRefusedWhileAQuorumMayExist(t *testing.T) {
 			allowed: func(f *recoveryFixture) {
 				f.loseUnreachableMajority()
 				f.recordRestore(regions.RestoreSwitching)
-				f.state("euw1").Record.Restore.Data = nil
+				f.state("euw1").Stored.Restore.Data = nil
 			},
 			trigger: editReportsIn("euw1", withServing), code: "has-quorum", hint: "--undo",
 		},
@@ -166,7 +166,7 @@ func TestRecoverIsRefusedWithoutUsableData(t *testing.T) {
 	}
 	runRecoveryRefusalCases(t, map[string]recoveryRefusalCase{
 		"the survivor has no volume": {
-			allowed: lose, trigger: func(f *recoveryFixture) { f.state("euw1").Claims = nil }, code: "cannot-restore",
+			allowed: lose, trigger: func(f *recoveryFixture) { f.state("euw1").PVCs = nil }, code: "cannot-restore",
 			hint: "backup restore",
 		},
 		"the survivor is an empty cluster": {
@@ -180,7 +180,7 @@ func TestRecoverIsRefusedWithoutUsableData(t *testing.T) {
 			hint: "--accept-database-id 222",
 		},
 		"no ID is recorded": {
-			allowed: lose, trigger: func(f *recoveryFixture) { f.state("euw1").Record.Database.ClusterID = "" },
+			allowed: lose, trigger: func(f *recoveryFixture) { f.state("euw1").Stored.Database.ClusterID = "" },
 			code: "other-database", hint: "backup create",
 		},
 		"the profile cannot rebuild the database": {
@@ -210,7 +210,7 @@ func TestRestoreRefusals(t *testing.T) {
 			allowed: restore, code: "silent-cluster", hint: "quorate region restore west",
 			trigger: func(f *recoveryFixture) {
 				for _, name := range f.remainingClusters() {
-					f.state(name).Record.Evacuations = map[string]regions.Evacuation{"usw1": {On: true, By: "run", At: time.Unix(1, 0)}}
+					f.state(name).Stored.Evacuations = map[string]regions.Evacuation{"usw1": {On: true, By: "run", At: time.Unix(1, 0)}}
 				}
 			},
 		},
@@ -254,7 +254,7 @@ func TestUndoRefusals(t *testing.T) {
 	editRecords := func(edit func(*regions.StateConfigMap)) func(*recoveryFixture) {
 		return func(f *recoveryFixture) {
 			for _, name := range f.remainingClusters() {
-				edit(&f.state(name).Record)
+				edit(&f.state(name).Stored)
 			}
 		}
 	}
@@ -268,7 +268,7 @@ func TestUndoRefusals(t *testing.T) {
 			hint: "destroy",
 		},
 		"a previous volume was deleted": {
-			allowed: undo, trigger: func(f *recoveryFixture) { f.state("usw1").Kept = nil }, code: "cannot-undo",
+			allowed: undo, trigger: func(f *recoveryFixture) { f.state("usw1").RetainedPVCs = nil }, code: "cannot-undo",
 		},
 		"a previous volume is being deleted": {
 			allowed: undo, trigger: editRecords(func(r *regions.StateConfigMap) { r.Discarded = r.Restore.Previous }), code: "cannot-undo",
@@ -276,16 +276,16 @@ func TestUndoRefusals(t *testing.T) {
 		"a later restore stopped during staging": {
 			allowed: undo, code: "cannot-undo", hint: "quorate volumes delete",
 			trigger: func(f *recoveryFixture) {
-				staged := regions.RetainedVolume{Claim: "staged-datadir-bank-0-v00000001", Staged: true, Since: time.Unix(1, 0)}
-				f.state("usw1").Kept = append(f.state("usw1").Kept, staged)
+				staged := regions.RetainedVolume{PVC: "staged-datadir-bank-0-v00000001", Staged: true, Since: time.Unix(1, 0)}
+				f.state("usw1").RetainedPVCs = append(f.state("usw1").RetainedPVCs, staged)
 			},
 		},
 		"a cluster has joined since": {
-			allowed: undo, trigger: func(f *recoveryFixture) { f.state("usw1").Record.Restore = nil }, code: "cannot-undo",
+			allowed: undo, trigger: func(f *recoveryFixture) { f.state("usw1").Stored.Restore = nil }, code: "cannot-undo",
 		},
 		"a cluster has joined since, and an undo has fenced it": {
 			allowed: undo, code: "cannot-undo",
-			trigger: func(f *recoveryFixture) { f.fence("usw1"); f.state("usw1").Record.Restore.Undone = true },
+			trigger: func(f *recoveryFixture) { f.fence("usw1"); f.state("usw1").Stored.Restore.Undone = true },
 		},
 		"lost clusters may keep running the restored database": {
 			allowed: func(f *recoveryFixture) { undo(f); f.loseUnreachableMajority() },
@@ -299,11 +299,11 @@ func TestRecoverDoesNotTakeOverOtherOperations(t *testing.T) {
 	interrupted := func(f *recoveryFixture) { f.loseUnreachableMajority(); f.recordRestore(regions.RestoreSwitching) }
 	runRecoveryRefusalCases(t, map[string]recoveryRefusalCase{
 		"a restore": {
-			allowed: interrupted, trigger: func(f *recoveryFixture) { f.state("euw1").Record.Restore.Snapshot = testSnapshot },
+			allowed: interrupted, trigger: func(f *recoveryFixture) { f.state("euw1").Stored.Restore.Snapshot = testSnapshot },
 			code: "restore-unfinished", hint: "quorate backup restore FILE",
 		},
 		"an undo": {
-			allowed: interrupted, trigger: func(f *recoveryFixture) { f.state("euw1").Record.Restore.Undone = true },
+			allowed: interrupted, trigger: func(f *recoveryFixture) { f.state("euw1").Stored.Restore.Undone = true },
 			code: "restore-unfinished", hint: "--undo",
 		},
 		"accepting an ID does not resume a rebuild": {
@@ -321,7 +321,7 @@ func TestUnfinishedRestoreRefusesOtherPlans(t *testing.T) {
 	replica := mustParseReplicaID(t, "use1/bank-0")
 	builders := map[string]func(planner.Input) *planner.Plan{
 		"apply":          planner.Build,
-		"discard volume": func(in planner.Input) *planner.Plan { in.LoseDisk = replica; return planner.Build(in) },
+		"discard volume": func(in planner.Input) *planner.Plan { in.DiscardVolume = replica; return planner.Build(in) },
 		"replace":        func(in planner.Input) *planner.Plan { return planner.BuildReplace(in, replica) },
 		"replace all":    planner.BuildReplaceAll,
 		"restart":        func(in planner.Input) *planner.Plan { return planner.BuildRestart(in, planner.Restart{}) },
@@ -343,7 +343,7 @@ func TestUnfinishedRestoreRefusesOtherPlans(t *testing.T) {
 	for _, phase := range []regions.RestorePhase{
 		regions.RestoreSwitching, regions.RestoreStarting, regions.RestoreFenced, "a later version's phase", regions.RestoreDone,
 	} {
-		f.state("euw1").Record.Restore = &regions.RestoreRecord{ID: testRestoreID, Phase: phase}
+		f.state("euw1").Stored.Restore = &regions.RestoreRecord{ID: testRestoreID, Phase: phase}
 		for name, build := range builders {
 			codes := refusalCodes(build(f.in))
 			refused := slices.Equal(codes, []string{"restore-unfinished"})

@@ -34,7 +34,7 @@ func (r *recoveryPlanner) requireSnapshotOfOtherSide(ps *planState, b *planBuild
 		return
 	}
 	const retry = "make sure that `kubectl exec` works for this pod and that the database responds, then re-run the command"
-	sources := lists.Filter(running, func(s regions.ReplicaReport) bool { return !s.Learner && (s.Serves || s.DatabaseID != "") })
+	sources := lists.Filter(running, func(s regions.ReplicaReport) bool { return !s.Learner && (s.HasQuorumRead || s.DatabaseID != "") })
 	if len(sources) == 0 {
 		refuse(running[0].Replica, cmp.Or(texts.SafeLine(running[0].Problem), "no voting member responds"), retry)
 		return
@@ -67,7 +67,7 @@ func (r *recoveryPlanner) runningLostReplicas(ps *planState) []regions.ReplicaRe
 			if at := slices.IndexFunc(ps.Reports, func(s regions.ReplicaReport) bool { return s.Replica == id }); at >= 0 {
 				report = ps.Reports[at]
 			}
-			if !l.isMarkedFenced() || replicas.Of(l.State, id).IsLive() || report.Serves {
+			if !l.isMarkedFenced() || replicas.Of(l.State, id).IsLive() || report.HasQuorumRead {
 				out = append(out, report)
 			}
 		}
@@ -80,7 +80,7 @@ func (r *recoveryPlanner) runningLostReplicas(ps *planState) []regions.ReplicaRe
 func compareSnapshotSources(a, b regions.ReplicaReport) int {
 	rank := func(r regions.ReplicaReport) []int64 {
 		switch {
-		case r.Serves:
+		case r.HasQuorumRead:
 			return []int64{2}
 		case r.HasLeader:
 			return []int64{1}

@@ -26,7 +26,7 @@ func TestKeepIsRefusedUnlessTheOtherSideCanBeSaved(t *testing.T) {
 		"no replica responds":       {"etcd", editReportsIn("use1 usw1", withoutResponse)},
 		"no replica was queried":    {"etcd", func(f *recoveryFixture) { f.dropReports("use1"); f.dropReports("usw1") }},
 		"only learners respond": {"etcd", editReportsIn("use1 usw1", func(r *regions.ReplicaReport) {
-			r.Serves, r.HasLeader, r.Learner = false, true, true
+			r.HasQuorumRead, r.HasLeader, r.Learner = false, true, true
 		})},
 		"an unqueried replica may be ahead of the one that responds": {"etcd", func(f *recoveryFixture) {
 			f.editReports("use1", withoutLeader)

@@ -79,7 +79,7 @@ func (r *recoveryPlanner) findOrBeginRestore(ps *planState, b *planBuilder) *res
 // resumableRestore returns the ID of the restore to continue, or "".
 func (r *recoveryPlanner) resumableRestore(ps *planState, members []regions.ReplicaID) string {
 	for _, s := range ps.clusters {
-		record := s.state.Record.Restore
+		record := s.state.Stored.Restore
 		if record == nil || record.Snapshot != r.Snapshot || record.Phase == regions.RestoreFenced ||
 			!slices.Equal(record.Members, members) || !isRestoreID(record.ID) || ps.isUndone(record.ID) {
 			continue
@@ -93,7 +93,7 @@ func (r *recoveryPlanner) resumableRestore(ps *planState, members []regions.Repl
 
 func (ps *planState) isUndone(id string) bool {
 	return slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
-		return s.Record.Restore != nil && s.Record.Restore.ID == id && s.Record.Restore.Undone
+		return s.Stored.Restore != nil && s.Stored.Restore.ID == id && s.Stored.Restore.Undone
 	})
 }
 
@@ -102,18 +102,18 @@ func (ps *planState) isUndone(id string) bool {
 func (ps *planState) wasKilledAfterRestore(id string) bool {
 	return slices.ContainsFunc(ps.clusterStates, hasUnfinishedRestoreRun) &&
 		!slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool {
-			return s.Record.Restore == nil || s.Record.Restore.ID != id || s.Record.Restore.Epoch != s.Record.Epoch
+			return s.Stored.Restore == nil || s.Stored.Restore.ID != id || s.Stored.Restore.Epoch != s.Stored.Epoch
 		})
 }
 
 // hasUnfinishedRestoreRun reports whether the last run that worked on the recorded restore still holds the Lease, or did not succeed.
 // Another holder says nothing about it: that may be a second restore of the same file, killed before it recorded anything.
 func hasUnfinishedRestoreRun(s regions.ClusterState) bool {
-	record := s.Record.Restore
+	record := s.Stored.Restore
 	if record == nil {
 		return false
 	}
-	runs, _ := s.Record.Runs.List() // an unreadable history has no runs
+	runs, _ := s.Stored.Runs.List() // an unreadable history has no runs
 	return s.Lease != nil && s.Lease.Holder == record.Run || slices.ContainsFunc(runs, func(run regions.RunRecord) bool {
 		return run.ID == record.Run && run.Outcome != regions.OutcomeDone
 	})
@@ -126,8 +126,8 @@ const restoreIDBytes = 4
 func newRestoreID(ps *planState, snapshot string) string {
 	parts := []any{snapshot, ps.desiredReplicas()}
 	for _, s := range ps.clusterStates {
-		parts = append(parts, s.UID, s.Record.Database.ClusterID)
-		if record := s.Record.Restore; record != nil {
+		parts = append(parts, s.UID, s.Stored.Database.ClusterID)
+		if record := s.Stored.Restore; record != nil {
 			parts = append(parts, record.ID, record.Undone)
 		}
 	}
@@ -146,7 +146,7 @@ const maxPlausibleRevision = 1 << 60
 func (ps *planState) highestSeenRevision() int64 {
 	revisions := lists.Map(ps.Reports, func(r regions.ReplicaReport) int64 { return r.Revision })
 	for _, s := range ps.clusterStates {
-		if record := s.Record.Restore; record != nil && record.Data != nil {
+		if record := s.Stored.Restore; record != nil && record.Data != nil {
 			revisions = append(revisions, record.Data.StartRevision)
 		}
 	}
@@ -155,7 +155,7 @@ func (ps *planState) highestSeenRevision() int64 {
 
 // recordIn returns a cluster's record of this restore, or nil.
 func (op *restoreOperation) recordIn(s *targetCluster) *regions.RestoreRecord {
-	if record := s.state.Record.Restore; record != nil && record.ID == op.id && record.Undone == op.undoes {
+	if record := s.state.Stored.Restore; record != nil && record.ID == op.id && record.Undone == op.undoes {
 		return record
 	}
 	return nil
@@ -217,7 +217,7 @@ func (op *restoreOperation) stagingVolumes(readsSurvivors bool) (staged []region
 		if p := op.findPool(id); p != nil {
 			data, _ := p.dataVolume(op.planState) // checked by refuseUnstageable
 			staged = append(staged, regions.RetainedVolumeRef{
-				Replica: id, Claim: data.Mount.Name + "-" + id.Pod(), UID: op.id, Staged: true,
+				Replica: id, PVC: data.Mount.Name + "-" + id.Pod(), UID: op.id, Staged: true,
 			})
 		}
 	}
@@ -299,7 +299,7 @@ func (op *restoreOperation) addAttachSteps(b *planBuilder) {
 }
 
 func (s *targetCluster) isRecordedAsRetained(disk regions.RetainedVolumeRef) bool {
-	return slices.ContainsFunc(s.state.Record.Retained, func(v regions.RetainedVolumeRef) bool { return v.Volume == disk.Volume })
+	return slices.ContainsFunc(s.state.Stored.Retained, func(v regions.RetainedVolumeRef) bool { return v.Volume == disk.Volume })
 }
 
 // addStartSteps starts all members together, because none can become ready alone.
@@ -383,10 +383,10 @@ func ReplicaVolumes(state regions.ClusterState, now time.Time) []regions.Retaine
 	for _, id := range regions.ReplicasWithPVCs(state, state.Pools) {
 		out = append(out, regions.VolumesToRetain(state, id, now)...)
 	}
-	for _, kept := range state.Kept {
-		if kept.Left {
+	for _, kept := range state.RetainedPVCs {
+		if kept.HasReplicaName {
 			out = append(out, regions.RetainedVolumeRef{
-				Replica: kept.Replica, Claim: kept.Claim, UID: kept.UID, Volume: kept.Volume, Since: now,
+				Replica: kept.Replica, PVC: kept.PVC, UID: kept.UID, Volume: kept.Volume, Since: now,
 			})
 		}
 	}
@@ -396,7 +396,7 @@ func ReplicaVolumes(state regions.ClusterState, now time.Time) []regions.Retaine
 // PreviousVolumes returns the volumes from before a restore that begins now: those that an unfinished one has recorded, or else the
 // members' current ones that hold data.
 func PreviousVolumes(state regions.ClusterState, now time.Time) []regions.RetainedVolumeRef {
-	if record := state.Record.Restore; record.IsUnfinished() {
+	if record := state.Stored.Restore; record.IsUnfinished() {
 		return OwnVolumes(state, record.Previous)
 	}
 	return lists.Filter(ReplicaVolumes(state, now), func(v regions.RetainedVolumeRef) bool {

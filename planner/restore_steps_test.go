@@ -85,7 +85,7 @@ func TestRecoveryStepOrder(t *testing.T) {
 			edit: func(f *recoveryFixture) {
 				f.requestRestore()
 				f.recordRestore(regions.RestoreSwitching)
-				f.state("euw1").Record.Restore = nil
+				f.state("euw1").Stored.Restore = nil
 			},
 			want: "restore/stage " + stopAll + startAll + "record restore/done",
 		},
@@ -129,11 +129,11 @@ func TestRecoveryStepOrder(t *testing.T) {
 			edit: func(f *recoveryFixture) {
 				undoFinishedRestore(f)
 				for _, name := range f.remainingClusters() {
-					f.state(name).Record.Restore.Undone = true
+					f.state(name).Stored.Restore.Undone = true
 				}
 				f.stopReplicas("use1")
 				f.retainVolumes("use1")
-				f.state("use1").Record.Restore.Phase = regions.RestoreFenced
+				f.state("use1").Stored.Restore.Phase = regions.RestoreFenced
 			},
 			want: "restore/begin use1/attach restore/switched use1/restart/bank restore/done",
 		},
@@ -210,7 +210,7 @@ func TestFencingDecisions(t *testing.T) {
 			func(f *recoveryFixture) { f.failNodes("use1"); f.state("use1").Pods = nil }, "halt", true,
 		},
 		"a stale file omits a StatefulSet": {func(f *recoveryFixture) {
-			record := &f.state("use1").Record
+			record := &f.state("use1").Stored
 			record.Inventory = append(record.Inventory, regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Name: "bank-b"})
 		}, "halt", true},
 	} {
@@ -301,10 +301,10 @@ func TestRestoreID(t *testing.T) {
 	f.recordRestore(regions.RestoreStarting)
 	assert.Equal(t, f.buildPlan().Recovery.ID, testRestoreID)
 	for _, name := range f.remainingClusters() {
-		f.state(name).Record.Restore.ID, f.state(name).Record.Restore.Phase = first, regions.RestoreDone
+		f.state(name).Stored.Restore.ID, f.state(name).Stored.Restore.Phase = first, regions.RestoreDone
 	}
 	assert.Assert(t, f.buildPlan().Recovery.ID != first)
-	record := f.state("use1").Record.Restore
+	record := f.state("use1").Stored.Restore
 	record.ID, record.Phase = "../forged", regions.RestoreSwitching
 	assert.Assert(t, f.buildPlan().Recovery.ID != record.ID)
 }
@@ -313,7 +313,7 @@ func TestRecoveryEndsTheEvacuationOfTheOnlySurvivor(t *testing.T) {
 	f := newRecoveryFixture(t, "etcd", threeMemberLayout)
 	f.loseUnreachableMajority()
 	f.stopReplicas("euw1")
-	f.state("euw1").Record.Evacuations = map[string]regions.Evacuation{"euw1": {On: true, By: "run", At: time.Unix(1, 0)}}
+	f.state("euw1").Stored.Evacuations = map[string]regions.Evacuation{"euw1": {On: true, By: "run", At: time.Unix(1, 0)}}
 	p := f.buildPlan()
 	assert.Assert(t, len(p.Refusals) == 0, "%+v", p.Refusals)
 	assert.Assert(t, p.HasStep(func(t planner.Traits) bool { return t.Hook == planner.HookRestored }))

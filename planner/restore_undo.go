@@ -87,14 +87,14 @@ func (r *recoveryPlanner) addUndoSteps(op *restoreOperation, b *planBuilder) {
 // that was already lost at the restore has the previous data.
 func (op *restoreOperation) mayRunRestoredData(l lostCluster) bool {
 	return op.isRegistered(l) && slices.ContainsFunc(op.clusters, func(s *targetCluster) bool {
-		record := s.state.Record.Restore
+		record := s.state.Stored.Restore
 		return op.hasExchangedVolumes(s) && (!record.IsUnfinished() || hasMemberIn(record, l.Name))
 	})
 }
 
 // describeFinishTime dates a finished restore, because the user may not know how long ago that was.
 func (op *restoreOperation) describeFinishTime() string {
-	if record := op.clusterStates[0].Record.Restore; record != nil && !record.IsUnfinished() && !record.Undone {
+	if record := op.clusterStates[0].Stored.Restore; record != nil && !record.IsUnfinished() && !record.Undone {
 		return " of " + record.At.UTC().Format(time.RFC3339)
 	}
 	return ""
@@ -104,7 +104,7 @@ func (op *restoreOperation) describeFinishTime() string {
 func latestRestoreID(ps *planState) string {
 	var latest *regions.RestoreRecord
 	for _, s := range ps.clusterStates {
-		record := s.Record.Restore
+		record := s.Stored.Restore
 		if record != nil && (latest == nil || record.IsUnfinished() && !latest.IsUnfinished() ||
 			record.IsUnfinished() == latest.IsUnfinished() && record.At.After(latest.At)) {
 			latest = record
@@ -118,7 +118,7 @@ func latestRestoreID(ps *planState) string {
 
 // hasRecord reports whether a cluster takes part in the restore that is undone.
 func (op *restoreOperation) hasRecord(s *targetCluster) bool {
-	record := s.state.Record.Restore
+	record := s.state.Stored.Restore
 	if record != nil && record.Phase == regions.RestoreFenced && record.Undone {
 		return hasMemberIn(record, s.name) // otherwise it joined the restored database, so its volumes are not previous ones
 	}
@@ -134,7 +134,7 @@ func (op *restoreOperation) volumesToReturn(s *targetCluster) []regions.Retained
 	if !op.hasRecord(s) {
 		return PreviousVolumes(s.state, time.Time{}) // the restore never reached this cluster
 	}
-	return OwnVolumes(s.state, s.state.Record.Restore.Previous)
+	return OwnVolumes(s.state, s.state.Stored.Restore.Previous)
 }
 
 // keepsVolumesIn reports whether an undo need not stop a cluster's replicas, because the restore has not taken their volumes.
@@ -144,7 +144,7 @@ func (op *restoreOperation) keepsVolumesIn(s *targetCluster) bool {
 
 // HasOriginalPVCs reports whether the cluster's replicas still have all the PVCs from before its recorded restore.
 func HasOriginalPVCs(state regions.ClusterState) bool {
-	record := state.Record.Restore
+	record := state.Stored.Restore
 	return record != nil && len(record.Previous) > 0 && !slices.ContainsFunc(record.Previous, func(v regions.RetainedVolumeRef) bool {
 		pvc := v.FindPVC(state)
 		return pvc == nil || pvc.Terminating
@@ -192,23 +192,25 @@ func refuseImpossibleUndo(op *restoreOperation, b *planBuilder) {
 
 // findLaterStagingPVC returns a staging PVC that was created after the cluster's recorded restore had finished, or "".
 func findLaterStagingPVC(state regions.ClusterState) string {
-	record := state.Record.Restore
-	for _, kept := range state.Kept {
+	record := state.Stored.Restore
+	for _, kept := range state.RetainedPVCs {
 		if record != nil && !record.IsUnfinished() && !record.Undone && kept.Staged && !kept.Terminating && kept.Since.After(record.At) &&
-			!strings.HasSuffix(kept.Claim, record.ID) {
-			return kept.Claim
+			!strings.HasSuffix(kept.PVC, record.ID) {
+			return kept.PVC
 		}
 	}
 	return ""
 }
 
 func (op *restoreOperation) hasExchangedVolumes(s *targetCluster) bool {
-	return op.hasRecord(s) && len(s.state.Record.Restore.Previous)+len(s.state.Claims) > 0 && !HasOriginalPVCs(s.state)
+	return op.hasRecord(s) && len(s.state.Stored.Restore.Previous)+len(s.state.PVCs) > 0 && !HasOriginalPVCs(s.state)
 }
 
 // volumeExists needs the retained PVs that have no PVC (ClusterState.Retained).
 func volumeExists(state regions.ClusterState, name string) bool {
-	isDiscarded := slices.ContainsFunc(state.Record.Discarded, func(v regions.RetainedVolumeRef) bool { return v.Volume == name })
-	return !isDiscarded && (slices.ContainsFunc(state.Claims, func(c regions.PVCState) bool { return c.Volume == name && !c.IsLost() }) ||
-		slices.ContainsFunc(slices.Concat(state.Kept, state.Retained), func(k regions.RetainedVolume) bool { return k.Volume == name }))
+	isDiscarded := slices.ContainsFunc(state.Stored.Discarded, func(v regions.RetainedVolumeRef) bool { return v.Volume == name })
+	return !isDiscarded && (slices.ContainsFunc(state.PVCs, func(c regions.PVCState) bool { return c.Volume == name && !c.IsLost() }) ||
+		slices.ContainsFunc(slices.Concat(state.RetainedPVCs, state.Retained), func(k regions.RetainedVolume) bool {
+			return k.Volume == name
+		}))
 }

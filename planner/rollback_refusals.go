@@ -18,7 +18,7 @@ import (
 // refuseRolledBackTemplates keeps a user or a scheduled job from re-applying rolled-back pod templates by accident. With --reapply it
 // adds a note, for reviewers of a saved plan.
 func refuseRolledBackTemplates(ps *planState, b *planBuilder) {
-	votes := regions.NewStateQuorum(ps.Topology, ClustersInRegions(ps.Topology, ps.Without))
+	votes := regions.NewStateQuorum(ps.Topology, ClustersInRegions(ps.Topology, ps.ExcludedRegions))
 	states := ps.reachableStates()
 	if runs, _ := votes.RecordedRuns(states, ps.Now); len(runs) == 0 {
 		return // saves encoding every StatefulSet for the digest
@@ -29,13 +29,13 @@ func refuseRolledBackTemplates(ps *planState, b *planBuilder) {
 	}
 	switch {
 	case run == nil:
-	case ps.Again:
-		b.plan.TakenBack = run.ID
+	case ps.Reapply:
+		b.plan.RolledBackBy = run.ID
 		b.addNote(fmt.Sprintf("this plan re-applies pod templates that run %s rolled back (--reapply)", run.ID))
-	case run.Doubt != "":
+	case run.Unconfirmed != "":
 		b.addRefusal(Refusal{
 			Code:    "taken-back",
-			Message: fmt.Sprintf("cannot determine whether run %s rolled back these pod templates: %s", run.ID, run.Doubt),
+			Message: fmt.Sprintf("cannot determine whether run %s rolled back these pod templates: %s", run.ID, run.Unconfirmed),
 			Hint: "if the pod templates were rolled back, fix the cause in the topology (for example the image). To apply them " +
 				"unchanged: quorate apply --reapply",
 		})

@@ -23,8 +23,8 @@ func TestRolledBackChangeIsRefused(t *testing.T) {
 			assert.Equal(t, len(w.buildPlan().Refusals), 0, "before a majority of clusters record the rollback")
 			state := &w.clusters[cluster].state
 			var err error
-			state.Record.Runs, err = state.Record.Runs.WithRun(regions.RunRecord{
-				ID: "back", Started: time.Unix(1, 0), Outcome: outcome, Sets: "former", TakesBack: digest,
+			state.Stored.Runs, err = state.Stored.Runs.WithRun(regions.RunRecord{
+				ID: "back", Started: time.Unix(1, 0), Outcome: outcome, StatefulSetsDigest: "former", Reverts: digest,
 			})
 			assert.NilError(t, err)
 		}
@@ -32,9 +32,9 @@ func TestRolledBackChangeIsRefused(t *testing.T) {
 		assert.DeepEqual(t, refusalCodes(p), []string{"taken-back"})
 		assert.Assert(t, strings.Contains(p.Refusals[0].Hint, next), "%q: %s", outcome, p.Refusals[0].Hint)
 		in := w.buildInput()
-		in.Again = true // --reapply
+		in.Reapply = true // --reapply
 		p = planner.Build(in)
 		assert.Equal(t, len(p.Refusals), 0)
-		assert.Equal(t, p.TakenBack, "back")
+		assert.Equal(t, p.RolledBackBy, "back")
 	}
 }

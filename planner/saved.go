@@ -22,7 +22,7 @@ const SavedVersion = "1.1"
 // of them.
 type SavedPlan struct {
 	*Plan
-	Basis Baseline `json:"basis"`
+	Baseline Baseline `json:"basis"`
 	// Checksum covers the document with this field left empty. It detects corruption and edits, but is not a signature.
 	Checksum string `json:"checksum"`
 	// predatesHooks is set if the plan was saved with an earlier version of the profile, which the current one only extends.
@@ -36,18 +36,18 @@ type Baseline struct {
 	Offline  bool           `json:"offline,omitempty"`
 	// ForceManagers are the field managers whose values the plan overwrites.
 	ForceManagers []string `json:"force_managers,omitempty"`
-	// Again allows pod templates that were rolled back to be re-applied.
-	Again bool `json:"again,omitempty"`
+	// Reapply allows pod templates that were rolled back to be re-applied.
+	Reapply bool `json:"again,omitempty"`
 	// NewCA allows a new CA if only the database's volumes remain.
 	NewCA bool `json:"new_ca,omitempty"`
 	// ExpectNodes allows restarting replicas that no existing node could schedule.
 	ExpectNodes bool `json:"expect_nodes,omitempty"`
-	// LeaveClaims allows retained PVCs to keep their names where they cannot be renamed.
-	LeaveClaims bool `json:"leave_claims,omitempty"`
-	// NewDisks updates the volumeClaimTemplates without expanding any PVC.
-	NewDisks bool `json:"new_disks,omitempty"`
-	// RestartToGrow allows restarting replicas to expand their volumes.
-	RestartToGrow bool `json:"restart_to_grow,omitempty"`
+	// KeepPVCNames allows retained PVCs to keep their names where they cannot be renamed.
+	KeepPVCNames bool `json:"leave_claims,omitempty"`
+	// NewVolumesOnly updates the volumeClaimTemplates without expanding any PVC.
+	NewVolumesOnly bool `json:"new_disks,omitempty"`
+	// RestartToExpand allows restarting replicas to expand their volumes.
+	RestartToExpand bool `json:"restart_to_grow,omitempty"`
 	// GitOpsSuspended is the user's confirmation that no GitOps controller reconciles the StatefulSets.
 	GitOpsSuspended bool `json:"gitops_suspended,omitempty"`
 	// SkipDataVolumeChecks allows data directories to move, or not to be on a PVC.
@@ -59,17 +59,17 @@ type Baseline struct {
 	// CleanUp and DropTombstones are the tombstoned clusters that the user named.
 	CleanUp        []string `json:"clean_up,omitempty"`
 	DropTombstones []string `json:"drop_tombstones,omitempty"`
-	// Applied is the digest of the StatefulSets and the database configuration of the latest run (regions.RunRecord.Sets). It is set only
-	// if the plan could not compare the configuration.
+	// Applied is the digest of the StatefulSets and the database configuration of the latest run (regions.RunRecord.StatefulSetsDigest). It
+	// is set only if the plan could not compare the configuration.
 	Applied string `json:"applied,omitempty"`
 	// Installed has the omitted settings that keep the values of the running deployment.
 	Installed regions.InstalledValues `json:"installed,omitempty"`
 	// Rebuilt has the clusters that the user declared rebuilt, with the UIDs that the user was shown.
 	Rebuilt map[string]string `json:"rebuilt,omitempty"`
-	// LoseDisk is the replica that the user asked to restart with an empty volume.
-	LoseDisk   regions.ReplicaID `json:"lose_disk,omitzero"`
-	DatabaseID string            `json:"database_id,omitempty"` // empty if none was recorded
-	Clusters   []ClusterBaseline `json:"clusters"`              // in rollout order
+	// DiscardVolume is the replica that the user asked to restart with an empty volume.
+	DiscardVolume regions.ReplicaID `json:"lose_disk,omitzero"`
+	DatabaseID    string            `json:"database_id,omitempty"` // empty if none was recorded
+	Clusters      []ClusterBaseline `json:"clusters"`              // in rollout order
 }
 
 // ClusterBaseline is one cluster at the time of planning.
@@ -99,9 +99,9 @@ type RenderedDigest struct {
 func Save(p *Plan, in Input) *SavedPlan {
 	plan := *p
 	plan.FormatVersion, plan.Request, plan.Down, plan.Stage = SavedVersion, nil, nil, lifecycle.Unknown // the file has none of these
-	saved := &SavedPlan{Plan: &plan, Basis: newBaseline(in)}
+	saved := &SavedPlan{Plan: &plan, Baseline: newBaseline(in)}
 	if saved.lacksConfiguration() {
-		saved.Basis.Applied = newPlanState(in).lastAppliedDigest("")
+		saved.Baseline.Applied = newPlanState(in).lastAppliedDigest("")
 	}
 	return saved
 }
@@ -111,9 +111,10 @@ func newBaseline(in Input) Baseline {
 	b := Baseline{
 		CleanUp: slices.Clone(in.CleanUp), DropTombstones: slices.Clone(in.DropTombstones),
 		Topology: redactedTopology(cmp.Or(in.FileTopology, in.Topology)), Profile: in.Profile.Digest(), Offline: in.Offline,
-		ForceManagers: slices.Clone(in.ForceManagers), Again: in.Again, NewCA: in.NewCA, ExpectNodes: in.ExpectNodes,
+		ForceManagers: slices.Clone(in.ForceManagers), Reapply: in.Reapply, NewCA: in.NewCA, ExpectNodes: in.ExpectNodes,
 		Rebuilt: in.RebuiltClusterUIDs(), Installed: in.Topology.Installed,
-		LoseDisk: in.LoseDisk, LeaveClaims: in.LeaveClaims, NewDisks: in.NewDisks, RestartToGrow: in.RestartToGrow,
+		DiscardVolume: in.DiscardVolume, KeepPVCNames: in.KeepPVCNames, NewVolumesOnly: in.NewVolumesOnly,
+		RestartToExpand: in.RestartToExpand,
 		GitOpsSuspended: in.GitOpsSuspended, AllowRemoval: slices.Clone(in.AllowRemoval), SkipDataVolumeChecks: in.SkipDataVolumeChecks,
 		DatabaseID: in.databaseID(), Clusters: []ClusterBaseline{}, AllowVotingChange: in.AllowVotingChange,
 	}
@@ -212,7 +213,7 @@ func DecodeSaved(data []byte) (*SavedPlan, error) {
 		return nil, err
 	}
 	redactSecrets(s.Basis.Topology) // plans saved up to commit 15f7125 contain the values
-	return &SavedPlan{Plan: plan, Basis: *s.Basis, Checksum: s.Checksum}, nil
+	return &SavedPlan{Plan: plan, Baseline: *s.Basis, Checksum: s.Checksum}, nil
 }
 
 func verifyChecksum(data []byte, want string) error {

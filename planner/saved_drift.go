@@ -34,16 +34,16 @@ func (s *SavedPlan) OfflineDrift(in Input) []Drift { return s.migrated(in).offli
 
 func (s *SavedPlan) offlineDrift(in Input) []Drift {
 	var out []Drift
-	for _, f := range diffObjects(s.Basis.Topology, redactedTopology(cmp.Or(in.FileTopology, in.Topology))) {
+	for _, f := range diffObjects(s.Baseline.Topology, redactedTopology(cmp.Or(in.FileTopology, in.Topology))) {
 		out = append(out, Drift{Code: "topology", Message: "topology: " + f.String()})
 	}
-	if in.Profile.Digest() != s.Basis.Profile {
+	if in.Profile.Digest() != s.Baseline.Profile {
 		out = append(out, Drift{
 			Code: "profile", Message: fmt.Sprintf("profile \"%s\" has changed (different quorate version, or the profile was edited)",
 				in.Profile.Name),
 		})
 	}
-	hasOtherScripts := s.Basis.hasOtherScripts(in)
+	hasOtherScripts := s.Baseline.hasOtherScripts(in)
 	isCompared := func(o RenderedDigest) bool {
 		return !hasOtherScripts || !in.isScriptsObject(o.Object) && !in.isProxyConfigMap(o.Object)
 	}
@@ -57,9 +57,9 @@ func (s *SavedPlan) offlineDrift(in Input) []Drift {
 }
 
 func (s *SavedPlan) findClusterBaseline(name string) *ClusterBaseline {
-	for i := range s.Basis.Clusters {
-		if s.Basis.Clusters[i].Name == name {
-			return &s.Basis.Clusters[i]
+	for i := range s.Baseline.Clusters {
+		if s.Baseline.Clusters[i].Name == name {
+			return &s.Baseline.Clusters[i]
 		}
 	}
 	return nil
@@ -100,7 +100,7 @@ func overlayDrift(cluster string, before, after []RenderedDigest) []Drift {
 // The plan carries the saved plan's digest, because that is what was reviewed.
 func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 	s = s.migrated(in)
-	in = SeparateTombstonedClusters(s.Basis.withOptions(in))
+	in = SeparateTombstonedClusters(s.Baseline.withOptions(in))
 	in.savedPlan = s.Plan
 	drift := s.offlineDrift(in)
 	fresh := Build(in)
@@ -110,7 +110,7 @@ func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 			drift = append(drift, s.clusterDrift(cluster)...)
 		}
 	}
-	if saved, is := s.Basis.DatabaseID, in.databaseID(); saved != "" && saved != is {
+	if saved, is := s.Baseline.DatabaseID, in.databaseID(); saved != "" && saved != is {
 		drift = append(drift, Drift{Code: "database", Message: fmt.Sprintf("the recorded database ID was %s and is now %s", saved,
 			cmp.Or(is, "none"))})
 	}
@@ -133,15 +133,15 @@ func ReplanSaved(s *SavedPlan, in Input) (*Plan, []Drift) {
 	if len(drift) == 0 {
 		drift = s.irreversibleDrift(fresh)
 	}
-	fresh.Digest, fresh.Request = s.Digest, applyRequest{Saved: &s.Basis}
+	fresh.Digest, fresh.Request = s.Digest, applyRequest{Saved: &s.Baseline}
 	return fresh, drift
 }
 
 // withOptions returns the input with the options with which the plan was saved.
 func (b Baseline) withOptions(in Input) Input {
-	in.ForceManagers, in.Again, in.NewCA, in.ExpectNodes, in.Rebuilt, in.LoseDisk = b.ForceManagers, b.Again, b.NewCA,
-		b.ExpectNodes, b.Rebuilt, b.LoseDisk
-	in.LeaveClaims, in.NewDisks, in.RestartToGrow, in.GitOpsSuspended = b.LeaveClaims, b.NewDisks, b.RestartToGrow,
+	in.ForceManagers, in.Reapply, in.NewCA, in.ExpectNodes, in.Rebuilt, in.DiscardVolume = b.ForceManagers, b.Reapply, b.NewCA,
+		b.ExpectNodes, b.Rebuilt, b.DiscardVolume
+	in.KeepPVCNames, in.NewVolumesOnly, in.RestartToExpand, in.GitOpsSuspended = b.KeepPVCNames, b.NewVolumesOnly, b.RestartToExpand,
 		b.GitOpsSuspended
 	in.SkipDataVolumeChecks, in.CleanUp, in.DropTombstones = b.SkipDataVolumeChecks, b.CleanUp, b.DropTombstones
 	in.AllowVotingChange, in.KeepsScripts = b.AllowVotingChange, b.hasOtherScripts(in)
@@ -155,14 +155,14 @@ func (s *SavedPlan) clusterDrift(current *targetCluster) []Drift {
 	switch {
 	case saved == nil:
 		return nil // already reported as topology drift
-	case saved.UID == "" && !s.Basis.Offline:
+	case saved.UID == "" && !s.Baseline.Offline:
 		return []Drift{{"cluster", name, "the cluster was unreachable when the plan was saved, but is reachable now"}}
 	case saved.UID != "" && saved.UID != current.state.UID:
 		return []Drift{{
 			"cluster", name, fmt.Sprintf("context %q points to a different cluster: the UID was %s and is now %s", current.spec.Context,
 				saved.UID, current.state.UID),
 		}}
-	case current.emptied && !saved.Emptied && s.Basis.Offline: // an online plan detects this from the StatefulSet UIDs
+	case current.emptied && !saved.Emptied && s.Baseline.Offline: // an online plan detects this from the StatefulSet UIDs
 		return []Drift{{"cluster", name, "the cluster has no replicas now, but the other clusters' state ConfigMaps show that it had " +
 			"replicas before"}}
 	}
@@ -318,7 +318,7 @@ func (s *SavedPlan) disruptionDrift(fresh *Plan, in Input) []Drift {
 func (s *SavedPlan) CountCompletedSteps(remaining *Plan) int {
 	n := 0
 	for _, step := range s.Steps {
-		mayBeDeferred := remaining.defers(step) || len(remaining.Held) > 0 && step.Traits().Serves // auxiliary steps are not listed
+		mayBeDeferred := remaining.defers(step) || len(remaining.Held) > 0 && step.Traits().IsAuxiliary // auxiliary steps are not listed
 		if remaining.findStep(step.ID) == nil && !mayBeDeferred {
 			n++
 		}

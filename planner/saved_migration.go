@@ -12,14 +12,14 @@ import (
 func (s *SavedPlan) migrated(in Input) *SavedPlan {
 	out := *s
 	switch {
-	case in.Profile.MatchesDigest(s.Basis.Profile):
-		out.Basis.Profile = in.Profile.Digest()
-	case slices.Contains(in.Profile.CompatibleDigests, s.Basis.Profile):
-		out.Basis.Profile, out.predatesHooks = in.Profile.Digest(), true
+	case in.Profile.MatchesDigest(s.Baseline.Profile):
+		out.Baseline.Profile = in.Profile.Digest()
+	case slices.Contains(in.Profile.CompatibleDigests, s.Baseline.Profile):
+		out.Baseline.Profile, out.predatesHooks = in.Profile.Digest(), true
 	}
-	out.Basis.Clusters = slices.Clone(s.Basis.Clusters)
-	for i, c := range out.Basis.Clusters {
-		out.Basis.Clusters[i].Objects = withQuantitiesByValue(c.Objects, in.Desired[c.Name])
+	out.Baseline.Clusters = slices.Clone(s.Baseline.Clusters)
+	for i, c := range out.Baseline.Clusters {
+		out.Baseline.Clusters[i].Objects = withQuantitiesByValue(c.Objects, in.Desired[c.Name])
 	}
 	return &out
 }

@@ -15,7 +15,7 @@ func TestPlanSavedByEarlierVersion(t *testing.T) {
 	w := installedDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal))
 	w.image = "B"
 	s, in := w.saveAndReloadPlan(), w.buildInput()
-	s.Basis.Profile = "sha256:92f40cdaa7a585d86e0b0af5942be389b39ae60bc94b4873d0f1932db63b0e21"
+	s.Baseline.Profile = "sha256:92f40cdaa7a585d86e0b0af5942be389b39ae60bc94b4873d0f1932db63b0e21"
 	rest, drift := planner.ReplanSaved(s, in)
 	assert.Equal(t, len(drift), 0, "%v", drift)
 	assert.Equal(t, len(rest.Steps), len(s.Steps))
@@ -24,6 +24,6 @@ func TestPlanSavedByEarlierVersion(t *testing.T) {
 	_, drift = planner.ReplanSaved(s, in)
 	assert.Assert(t, hasDrift(drift, "profile", ""), "%v", drift)
 
-	s.Basis.Profile = "sha256:0000000000000000000000000000000000000000000000000000000000000000"
+	s.Baseline.Profile = "sha256:0000000000000000000000000000000000000000000000000000000000000000"
 	assert.Assert(t, hasDrift(s.OfflineDrift(w.buildInput()), "profile", ""))
 }

@@ -12,8 +12,8 @@ import (
 func (b Baseline) OverrideFlags() []string {
 	out := allowRemovalFlags(b.AllowRemoval)
 	for flag, given := range map[string]bool{
-		"--reapply": b.Again, "--expect-nodes": b.ExpectNodes, "--keep-pvc-names": b.LeaveClaims, "--new-ca": b.NewCA,
-		"--new-volumes-only": b.NewDisks, "--restart-to-expand": b.RestartToGrow, "--gitops-suspended": b.GitOpsSuspended,
+		"--reapply": b.Reapply, "--expect-nodes": b.ExpectNodes, "--keep-pvc-names": b.KeepPVCNames, "--new-ca": b.NewCA,
+		"--new-volumes-only": b.NewVolumesOnly, "--restart-to-expand": b.RestartToExpand, "--gitops-suspended": b.GitOpsSuspended,
 		"--skip-data-volume-checks": b.SkipDataVolumeChecks, "--allow-voting-change": b.AllowVotingChange,
 	} {
 		if given {
@@ -23,8 +23,8 @@ func (b Baseline) OverrideFlags() []string {
 	for _, manager := range b.ForceManagers {
 		out = append(out, "--force-manager "+ShellQuote(manager))
 	}
-	if b.LoseDisk != (regions.ReplicaID{}) {
-		out = append(out, "--discard-volume "+ShellQuote(b.LoseDisk.String()))
+	if b.DiscardVolume != (regions.ReplicaID{}) {
+		out = append(out, "--discard-volume "+ShellQuote(b.DiscardVolume.String()))
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(b.Rebuilt)) {
 		out = append(out, "--rebuilt "+ShellQuote(cluster))

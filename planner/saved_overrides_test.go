@@ -16,9 +16,9 @@ import (
 func TestSavedPlanListsOverrideFlags(t *testing.T) {
 	t.Parallel()
 	all := planner.Baseline{
-		Again: true, ExpectNodes: true, LeaveClaims: true,
+		Reapply: true, ExpectNodes: true, KeepPVCNames: true,
 		ForceManagers: []string{"helm", "a; reboot", "helm"}, NewCA: true, Rebuilt: map[string]string{"use1": "uid", "euw1": ""},
-		LoseDisk: regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 2},
+		DiscardVolume: regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 2},
 	}
 	assert.DeepEqual(t, all.OverrideFlags(), []string{
 		"--discard-volume use1/bank-2", "--expect-nodes", "--force-manager 'a; reboot'", "--force-manager helm", "--keep-pvc-names",
@@ -40,8 +40,8 @@ func TestEverySavedOverrideMustBeRepeated(t *testing.T) {
 	t.Parallel()
 	facts := []string{"Topology", "Profile", "Offline", "DatabaseID", "Applied", "Installed", "Clusters"}
 	overrides := reflect.ValueOf(planner.Baseline{
-		ForceManagers: []string{"helm"}, Again: true, NewCA: true, ExpectNodes: true, Rebuilt: map[string]string{"use1": ""},
-		LoseDisk: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, LeaveClaims: true, NewDisks: true, RestartToGrow: true,
+		ForceManagers: []string{"helm"}, Reapply: true, NewCA: true, ExpectNodes: true, Rebuilt: map[string]string{"use1": ""},
+		DiscardVolume: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, KeepPVCNames: true, NewVolumesOnly: true, RestartToExpand: true,
 		GitOpsSuspended: true, AllowRemoval: []string{"use1"}, SkipDataVolumeChecks: true,
 		CleanUp: []string{"use1"}, DropTombstones: []string{"use1"}, AllowVotingChange: true,
 	})

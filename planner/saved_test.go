@@ -137,7 +137,7 @@ func driftTestCases() []driftTestCase {
 		{"shared", "object", "use1", func(w *fakeDeployment) { w.clusters["use1"].coOwners = []string{"kubectl"} }},
 		{"database", "database", "", func(w *fakeDeployment) {
 			for _, k := range w.clusters {
-				k.state.Record.Database.ClusterID = "other"
+				k.state.Stored.Database.ClusterID = "other"
 			}
 		}},
 	}

@@ -13,7 +13,7 @@ func refuseNamespaceChange(ps *planState, b *planBuilder, s *targetCluster) {
 	elsewhere := slices.DeleteFunc(slices.Clone(state.ElsewhereNamespaces), func(namespace string) bool {
 		return slices.ContainsFunc(ps.colocatedClusters(s), func(o *targetCluster) bool { return o.spec.Namespace == namespace })
 	})
-	if state.Record.Exists || len(elsewhere) == 0 {
+	if state.Stored.Exists || len(elsewhere) == 0 {
 		return
 	}
 	b.addRefusal(Refusal{
@@ -33,7 +33,7 @@ func (ps *planState) colocatedClusters(s *targetCluster) []*targetCluster {
 
 // refuseDNSZoneChange refuses a different DNS zone. Peers know each replica by its name in the zone, so a rolling update cannot change it.
 func refuseDNSZoneChange(ps *planState, b *planBuilder, s *targetCluster) {
-	recorded, wanted := s.state.Record.Database.Zone, ps.Topology.Spec.DNS.Zone
+	recorded, wanted := s.state.Stored.Database.Zone, ps.Topology.Spec.DNS.Zone
 	if recorded == "" || recorded == wanted || regions.MatchesRecordedDNSZone(wanted, ps.clusterStates) {
 		return
 	}
@@ -87,7 +87,7 @@ func (ps *planState) isPreviousLocalityStatefulSet(ref regions.ObjectRef) bool {
 // and this would install a second database over the first.
 func refuseOverlappingDeployment(ps *planState, b *planBuilder, s *targetCluster) {
 	state := s.state
-	if state.Record.Exists {
+	if state.Stored.Exists {
 		return
 	}
 	for _, n := range state.Neighbours {

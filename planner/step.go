@@ -17,26 +17,26 @@ type Step struct {
 	Needs   []string `json:"needs,omitempty"`
 	// Disrupts are the replicas that the step takes down temporarily.
 	Disrupts []regions.ReplicaID `json:"disrupts,omitempty"`
-	// Exposure is the fault tolerance while the step runs. It is set for disruptive steps, and for the health checks and soaks between
-	// them.
-	Exposure *regions.FaultTolerance `json:"exposure,omitempty"`
-	Summary  string                  `json:"summary"`
-	Why      string                  `json:"why,omitempty"`
-	Payload  Payload                 `json:"payload,omitzero"`
+	// FaultTolerance is the fault tolerance while the step runs. It is set for disruptive steps, and for the health checks and soaks
+	// between them.
+	FaultTolerance *regions.FaultTolerance `json:"exposure,omitempty"`
+	Summary        string                  `json:"summary"`
+	Why            string                  `json:"why,omitempty"`
+	Payload        Payload                 `json:"payload,omitzero"`
 }
 
 // Payload has the parameters of a step. Each kind uses a few fields; the comments name the kinds by their JSON values. Objects are
 // referenced, never included, so that a plan contains no secrets.
 type Payload struct {
-	Objects []regions.ObjectRef `json:"objects,omitempty"` // namespace, apply, retire
-	Anew    []regions.ObjectRef `json:"anew,omitempty"`    // apply: immutable objects that are deleted first
+	Objects  []regions.ObjectRef `json:"objects,omitempty"` // namespace, apply, retire
+	Recreate []regions.ObjectRef `json:"anew,omitempty"`    // apply: immutable objects that are deleted first
 	// apply: StatefulSets that are created with their previous pod template, and updated later
-	Former   []regions.ObjectRef `json:"former,omitempty"`
-	TakeOver []regions.ObjectRef `json:"takeOver,omitempty"` // apply: objects in which other managers own equal values
-	Force    []ForcedObject      `json:"force,omitempty"`    // apply: objects in which named managers are overwritten
-	Fault    Fault               `json:"fault,omitempty"`    // fault, heal
-	Pool     string              `json:"pool,omitempty"`     // partition, scale, replace
-	Replicas *int                `json:"replicas,omitempty"` // scale: the new count
+	PreviousObjects []regions.ObjectRef `json:"former,omitempty"`
+	TakeOver        []regions.ObjectRef `json:"takeOver,omitempty"` // apply: objects in which other managers own equal values
+	Force           []ForcedObject      `json:"force,omitempty"`    // apply: objects in which named managers are overwritten
+	Fault           Fault               `json:"fault,omitempty"`    // fault, heal
+	Pool            string              `json:"pool,omitempty"`     // partition, scale, replace
+	Replicas        *int                `json:"replicas,omitempty"` // scale: the new count
 	// scale: start the replicas in parallel, because the database is down; HookCertificates: all clusters at once
 	Together bool `json:"together,omitempty"`
 	// ChangedConfig has, by pool, the ConfigMaps and Secrets that the step changes and that running pods use (apply).
@@ -47,16 +47,16 @@ type Payload struct {
 	Ordinal   *int                `json:"ordinal,omitempty"`   // partition: the replica to update; absent when pinning
 	Targets   []regions.ReplicaID `json:"targets,omitempty"`   // wait, verify-dns, init, replace, fault, heal, leave
 	// wait, scale, partition, replace, verify-dns: what completes the step; soak: what must stay true
-	Condition Condition       `json:"condition,omitempty"`
-	Duration  string          `json:"duration,omitempty"` // soak, probe, fault, hook HookEvacuated: a Go duration
-	Within    string          `json:"within,omitempty"`   // probe, heal: a timeout that overrides rollout.timeout
-	Growing   bool            `json:"growing,omitempty"`  // probe: a scale-up follows, so data may be under-replicated
-	Hook      string          `json:"hook,omitempty"`     // hook: which one, such as HookClusterID
-	Voters    int             `json:"voters,omitempty"`   // hook HookReplication
-	Rebuilt   *RebuiltCluster `json:"rebuilt,omitempty"`  // hook HookRebuilt
-	Version   string          `json:"version,omitempty"`  // HookFinalize: the resulting data version, such as 26.2, if known
-	Asked     bool            `json:"asked,omitempty"`    // HookFinalize, HookApproveProfile: requested with its own command
-	Back      bool            `json:"back,omitempty"`     // HookFinalize: the upgrade was rolled back; switch-dns: an unguarded revert
+	Condition       Condition       `json:"condition,omitempty"`
+	Duration        string          `json:"duration,omitempty"` // soak, probe, fault, hook HookEvacuated: a Go duration
+	Within          string          `json:"within,omitempty"`   // probe, heal: a timeout that overrides rollout.timeout
+	PrecedesScaleUp bool            `json:"growing,omitempty"`  // probe: a scale-up follows, so data may be under-replicated
+	Hook            string          `json:"hook,omitempty"`     // hook: which one, such as HookClusterID
+	Voters          int             `json:"voters,omitempty"`   // hook HookReplication
+	Rebuilt         *RebuiltCluster `json:"rebuilt,omitempty"`  // hook HookRebuilt
+	Version         string          `json:"version,omitempty"`  // HookFinalize: the resulting data version, such as 26.2, if known
+	IsRequested     bool            `json:"asked,omitempty"`    // HookFinalize, HookApproveProfile: requested with its own command
+	Back            bool            `json:"back,omitempty"`     // HookFinalize: the upgrade was rolled back; switch-dns: an unguarded revert
 	// Generation is the resulting certificate generation. Certificates issued after IssuedAfter count as new (HookCertificates).
 	Generation  int       `json:"generation,omitempty"`
 	IssuedAfter time.Time `json:"issuedAfter,omitzero"`
@@ -70,12 +70,12 @@ type Payload struct {
 	// Release releases the partition, and TakeBack pins it again (partition).
 	Release  bool `json:"release,omitempty"`
 	TakeBack bool `json:"takeBack,omitempty"`
-	// LoseDisk is set if the step is part of --discard-volume (replace, wait, probe).
-	LoseDisk bool `json:"loseDisk,omitempty"`
-	// Founds enables bootstrap instead of disabling it. Reported disables it only once all initial members have started (list).
-	// For HookCheckImage, Founds is set if the run creates an empty database.
-	Founds   bool `json:"founds,omitempty"`
-	Reported bool `json:"reported,omitempty"`
+	// DiscardVolume is set if the step is part of --discard-volume (replace, wait, probe).
+	DiscardVolume bool `json:"loseDisk,omitempty"`
+	// Bootstraps enables bootstrap instead of disabling it. Reported disables it only once all initial members have started (list).
+	// For HookCheckImage, Bootstraps is set if the run creates an empty database.
+	Bootstraps bool `json:"founds,omitempty"`
+	Reported   bool `json:"reported,omitempty"`
 	// Replaces is set if the step is part of `quorate replace` (give-up, disk, remove, join, wait).
 	Replaces bool `json:"replaces,omitempty"`
 	// MovesData is set if the removal finishes only after the members' data is re-replicated (drain, remove, expel).
@@ -92,16 +92,16 @@ type Payload struct {
 	KeepsDisk bool `json:"keepsDisk,omitempty"`
 	// Discards are the volumes to delete (discard).
 	Discards []VolumeToDelete `json:"discards,omitempty"`
-	// Leavers are the removed clusters whose members are force-removed (expel).
-	Leavers []string `json:"leavers,omitempty"`
+	// RemovedClusters are the removed clusters whose members are force-removed (expel).
+	RemovedClusters []string `json:"leavers,omitempty"`
 	// Down are the remaining replicas that were down at planning time. The step does not wait for them (expel).
 	Down []regions.ReplicaID `json:"down,omitempty"`
 	// Tombstone is the cluster's tombstone, if a majority of clusters list it (halt, detach, withdraw, drop-tombstone).
 	// CleanedUp is set if earlier steps clean up the cluster (drop-tombstone).
 	Tombstone *regions.Tombstone `json:"tombstone,omitempty"`
 	CleanedUp bool               `json:"cleanedUp,omitempty"`
-	// LeaveClaims is set if retained PVCs keep their names (shrink).
-	LeaveClaims bool `json:"leaveClaims,omitempty"`
+	// KeepPVCNames is set if retained PVCs keep their names (shrink).
+	KeepPVCNames bool `json:"leaveClaims,omitempty"`
 	// ScaleIn is what is written to every state ConfigMap (hook HookScaleIn).
 	ScaleIn *regions.ScaleInUpdate `json:"scaleIn,omitempty"`
 	// ApproveIn are the clusters in which the profile's digest is recorded (hook HookApproveProfile).
@@ -122,8 +122,8 @@ type Payload struct {
 	Archive *archive.Request `json:"archive,omitempty"`
 	// Import is the job to run (hook HookImport).
 	Import *dbimport.Job `json:"import,omitempty"`
-	// Role gets a new password, with Asked even during an unfinished rotation. KeepsExisting leaves the databases and roles of a backup
-	// as they are, apart from their passwords (hook HookAccounts).
+	// Role gets a new password, with IsRequested even during an unfinished rotation. KeepsExisting leaves the databases and roles of a
+	// backup as they are, apart from their passwords (hook HookAccounts).
 	Role          string `json:"role,omitempty"`
 	KeepsExisting bool   `json:"keepsExisting,omitempty"`
 	// Recovers is the ID of the recovery whose survivors bootstrap (list).
@@ -143,9 +143,9 @@ type Payload struct {
 	ReadReplica bool `json:"readReplica,omitempty"`
 	// MayBeFull lets the step proceed if the database's only problem is an exhausted data quota.
 	MayBeFull bool `json:"mayBeFull,omitempty"`
-	// Claim is the PVC to expand, and Size is its new request (grow).
-	Claim string `json:"claim,omitempty"`
-	Size  string `json:"size,omitempty"`
+	// PVC is the PVC to expand, and Size is its new request (grow).
+	PVC  string `json:"claim,omitempty"`
+	Size string `json:"size,omitempty"`
 	// Revisions has, by cluster/pool, the pod template revision whose data directories the plan has checked (fault).
 	Revisions map[string]string `json:"revisions,omitempty"`
 	// Remounts is set if a later step restarts the replica should online expansion fail (grow).
@@ -154,9 +154,9 @@ type Payload struct {
 	Order int `json:"order,omitempty"`
 	// Published is set if the targets' DNS names point to their load balancers after the step (create-load-balancers, switch-dns).
 	Published bool `json:"published,omitempty"`
-	// NewDisks is set if the step is part of a migration to new volumes: no PVC is expanded first (remake), and the user did not name the
-	// replica (give-up, disk, remove).
-	NewDisks bool `json:"newDisks,omitempty"`
+	// NewVolumesOnly is set if the step is part of a migration to new volumes: no PVC is expanded first (remake), and the user did not name
+	// the replica (give-up, disk, remove).
+	NewVolumesOnly bool `json:"newDisks,omitempty"`
 }
 
 // Condition is what a step waits for.

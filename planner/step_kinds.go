@@ -51,7 +51,7 @@ const (
 	KindResetLock           Kind = "relock"      // make the remaining clusters the lock quorum
 )
 
-// KindSwitchover transfers leadership to its target if Payload.Asked is set, and otherwise to a preferred region.
+// KindSwitchover transfers leadership to its target if Payload.IsRequested is set, and otherwise to a preferred region.
 const KindSwitchover Kind = "switchover"
 
 // KindRestartServer restarts the database process in a running pod, for a changed parameter.
@@ -96,7 +96,7 @@ const (
 	HookScaleIn             = "scaleIn"   // records the scale-in protection setting and the approved removal
 	HookOwner               = "owner"     // records the owner ID of a Terraform state
 	HookAcceptID            = "acceptID"  // replaces the recorded database ID
-	// HookLeaderRegions records spec.preferredLeaderRegions. Payload.Asked is set if the user has changed the field.
+	// HookLeaderRegions records spec.preferredLeaderRegions. Payload.IsRequested is set if the user has changed the field.
 	HookLeaderRegions = "leaderRegions"
 	// HookConfigure stores spec.parameters and spec.clientAuthentication in the database. HookConfigured checks that no restart is pending.
 	HookConfigure  = "configure"
@@ -136,7 +136,7 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindCredentials},
 	{Kind: KindDNS}, // not used by any plan yet
 	{Kind: KindVerifyDNS},
-	{Kind: KindCheckConnectivity, requirements: []payloadRequirement{requireTargets}, Serves: true},
+	{Kind: KindCheckConnectivity, requirements: []payloadRequirement{requireTargets}, IsAuxiliary: true},
 	{Kind: KindInit, requirements: []payloadRequirement{requireOneTarget}, Everywhere: true, Initialises: true},
 	{
 		Kind: KindPartition, matches: func(p Payload) bool { return p.Ordinal != nil }, requirements: []payloadRequirement{
@@ -161,33 +161,34 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{Kind: KindPartition, requirements: []payloadRequirement{requirePool, requirePartition}, Renews: true},
 	{
-		Kind: KindRecreatePod, matches: func(p Payload) bool { return p.LoseDisk }, requirements: []payloadRequirement{
+		Kind: KindRecreatePod, matches: func(p Payload) bool { return p.DiscardVolume }, requirements: []payloadRequirement{
 			requirePool,
 			requireTargets,
 		}, Replicas: EffectRestarts,
-		Destroys: true, Final: "the data on the old volume is discarded", News: regions.ChangeRepaired,
+		Destroys: true, Final: "the data on the old volume is discarded", HistoryChange: regions.ChangeRepaired,
 	},
 	{
 		Kind: KindRecreatePod, requirements: []payloadRequirement{requirePool, requireTargets}, Replicas: EffectRestarts,
-		News: regions.ChangeRepaired,
+		HistoryChange: regions.ChangeRepaired,
 	},
-	{Kind: KindRestart, requirements: []payloadRequirement{requireOneTarget}, Replicas: EffectRestarts, AsTheyWere: true, Named: true},
+	{Kind: KindRestart, requirements: []payloadRequirement{requireOneTarget}, Replicas: EffectRestarts, KeepsTemplate: true, Named: true},
 	{
 		Kind: KindRestartServer, requirements: []payloadRequirement{requireOneTarget}, Replicas: EffectRestarts,
-		News: regions.ChangeConfiguration,
+		HistoryChange: regions.ChangeConfiguration,
 	},
 	{
 		Kind: KindRestartPod, requirements: []payloadRequirement{requireOneTarget}, Replicas: EffectRestarts, Backup: true,
-		News: regions.ChangeRestarted,
+		HistoryChange: regions.ChangeRestarted,
 	},
-	{Kind: KindWait, Replicas: EffectChecks, Whole: true},
+	{Kind: KindWait, Replicas: EffectChecks, LeavesReady: true},
 	{
-		Kind: KindHealthCheck, requirements: []payloadRequirement{requireDuration}, Replicas: EffectChecks, Serves: true, Gate: true,
-		Beside: "gate",
+		Kind: KindHealthCheck, requirements: []payloadRequirement{requireDuration}, Replicas: EffectChecks, IsAuxiliary: true,
+		IsHealthCheck: true,
+		InlineLabel:   "gate",
 	},
 	{
-		Kind: KindSoak, requirements: []payloadRequirement{requireDuration}, Replicas: EffectChecks, Serves: true, Soaks: true,
-		Beside: "soak",
+		Kind: KindSoak, requirements: []payloadRequirement{requireDuration}, Replicas: EffectChecks, IsAuxiliary: true, Soaks: true,
+		InlineLabel: "soak",
 	},
 	{
 		Kind: KindScale, matches: Payload.isScaleUp, requirements: []payloadRequirement{requirePool, requireReplicas}, Replicas: EffectAdds,
@@ -196,101 +197,107 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindScale, requirements: []payloadRequirement{requirePool, requireReplicas}, Replicas: EffectAdds},
 	{Kind: KindPrune, requirements: []payloadRequirement{requireObjects}, DeletesObjects: true, Undo: undoTopologyChange},
 	{Kind: KindHook, Hook: HookClusterID},
-	{Kind: KindHook, Hook: HookAcceptID, AsTheyWere: true, Everywhere: true, News: regions.ChangeDatabaseID},
-	{Kind: KindHook, Hook: HookReplication, Tunes: true, Open: "data replication", settingChanges: replicationSettingChange},
-	{Kind: KindHook, Hook: HookPlacement, Tunes: true, Open: "data replication"},
-	{Kind: KindHook, Hook: HookReload, requirements: []payloadRequirement{requireTargets}, Serves: true},
-	{Kind: KindHook, Hook: HookCertificates, News: regions.ChangeCertificates},
-	{Kind: KindHook, Hook: HookSettings, Tunes: true, Serves: true, settingChanges: changesForUnsetSettings},
-	{Kind: KindHook, Hook: HookBlockFinalization, Tunes: true, Serves: true, settingChanges: pinVersionSettingChange},
-	{Kind: KindHook, Hook: HookStartRollbackWindow, Tunes: true},
+	{Kind: KindHook, Hook: HookAcceptID, KeepsTemplate: true, Everywhere: true, HistoryChange: regions.ChangeDatabaseID},
+	{Kind: KindHook, Hook: HookReplication, ManagesDatabase: true, Open: "data replication", settingChanges: replicationSettingChange},
+	{Kind: KindHook, Hook: HookPlacement, ManagesDatabase: true, Open: "data replication"},
+	{Kind: KindHook, Hook: HookReload, requirements: []payloadRequirement{requireTargets}, IsAuxiliary: true},
+	{Kind: KindHook, Hook: HookCertificates, HistoryChange: regions.ChangeCertificates},
+	{Kind: KindHook, Hook: HookSettings, ManagesDatabase: true, IsAuxiliary: true, settingChanges: changesForUnsetSettings},
+	{Kind: KindHook, Hook: HookBlockFinalization, ManagesDatabase: true, IsAuxiliary: true, settingChanges: pinVersionSettingChange},
+	{Kind: KindHook, Hook: HookStartRollbackWindow, ManagesDatabase: true},
 	{
-		Kind: KindHook, Hook: HookFinalize, Tunes: true, matches: func(p Payload) bool { return p.Back },
+		Kind: KindHook, Hook: HookFinalize, ManagesDatabase: true, matches: func(p Payload) bool { return p.Back },
 		settingChanges: unpinVersionSettingChange,
 	},
 	{
-		Kind: KindHook, Hook: HookFinalize, Tunes: true, Final: "returning to the previous version requires restoring a backup",
-		News: regions.ChangeFinalized,
-		Open: "data migrations", settingChanges: unpinVersionSettingChange,
+		Kind: KindHook, Hook: HookFinalize, ManagesDatabase: true, Final: "returning to the previous version requires restoring a backup",
+		HistoryChange: regions.ChangeFinalized,
+		Open:          "data migrations", settingChanges: unpinVersionSettingChange,
 	},
-	{Kind: KindHook, Hook: HookEvacuated, Undo: undoEvacuate, News: regions.ChangeEvacuated},
-	{Kind: KindHook, Hook: HookRestored, BringsBack: true, Undo: undoRegionRestore, News: regions.ChangeRestored},
-	{Kind: KindHook, Hook: HookRebuilt, News: regions.ChangeRebuilt},
-	{Kind: KindHook, Hook: HookDisarm, Tunes: true, News: regions.ChangeAlarmDisarmed},
+	{Kind: KindHook, Hook: HookEvacuated, Undo: undoEvacuate, HistoryChange: regions.ChangeEvacuated},
+	{Kind: KindHook, Hook: HookRestored, RestoresReplicas: true, Undo: undoRegionRestore, HistoryChange: regions.ChangeRestored},
+	{Kind: KindHook, Hook: HookRebuilt, HistoryChange: regions.ChangeRebuilt},
+	{Kind: KindHook, Hook: HookDisarm, ManagesDatabase: true, HistoryChange: regions.ChangeAlarmDisarmed},
 	{
-		Kind: KindHook, Hook: HookApproveProfile, matches: func(p Payload) bool { return p.Asked }, Everywhere: true, AsTheyWere: true,
-		News: regions.ChangeProfile,
+		Kind: KindHook, Hook: HookApproveProfile, matches: func(p Payload) bool { return p.IsRequested }, Everywhere: true,
+		KeepsTemplate: true,
+		HistoryChange: regions.ChangeProfile,
 	},
-	{Kind: KindHook, Hook: HookApproveProfile, Everywhere: true, News: regions.ChangeProfile},
-	{Kind: KindHook, Hook: HookOwner, Everywhere: true, AsTheyWere: true, Completes: true},
-	{Kind: KindHook, Hook: HookLeaderRegions, matches: func(p Payload) bool { return p.Asked }, News: regions.ChangeLeaderRegions},
+	{Kind: KindHook, Hook: HookApproveProfile, Everywhere: true, HistoryChange: regions.ChangeProfile},
+	{Kind: KindHook, Hook: HookOwner, Everywhere: true, KeepsTemplate: true, Completes: true},
+	{Kind: KindHook, Hook: HookLeaderRegions, matches: func(p Payload) bool { return p.IsRequested },
+		HistoryChange: regions.ChangeLeaderRegions},
 	{Kind: KindHook, Hook: HookLeaderRegions},
 	{
 		Kind: KindHook, Hook: HookConfigure, matches: func(p Payload) bool { return p.LowersRetention }, Everywhere: true,
-		News: regions.ChangeConfiguration, Final: "the next backup deletes the backups and the log that are older than the new retention",
+		HistoryChange:  regions.ChangeConfiguration,
+		Final:          "the next backup deletes the backups and the log that are older than the new retention",
 		settingChanges: configurationSettingChanges,
 	},
 	{
-		Kind: KindHook, Hook: HookConfigure, Everywhere: true, News: regions.ChangeConfiguration, Undo: undoUpdate,
+		Kind: KindHook, Hook: HookConfigure, Everywhere: true, HistoryChange: regions.ChangeConfiguration, Undo: undoUpdate,
 		settingChanges: configurationSettingChanges,
 	},
 	{Kind: KindHook, Hook: HookConfigured},
 	{Kind: KindHook, Hook: HookAccounts, matches: func(p Payload) bool { return p.Trust }, Everywhere: true},
 	{
-		Kind: KindHook, Hook: HookAccounts, matches: func(p Payload) bool { return p.Role != "" }, Everywhere: true, AsTheyWere: true,
-		Completes: true, News: regions.ChangeAccounts, Final: "the previous password stops working", settingChanges: accountsSettingChanges,
+		Kind: KindHook, Hook: HookAccounts, matches: func(p Payload) bool { return p.Role != "" }, Everywhere: true, KeepsTemplate: true,
+		Completes: true, HistoryChange: regions.ChangeAccounts, Final: "the previous password stops working",
+		settingChanges: accountsSettingChanges,
 	},
-	{Kind: KindHook, Hook: HookAccounts, Everywhere: true, News: regions.ChangeAccounts, settingChanges: accountsSettingChanges},
+	{Kind: KindHook, Hook: HookAccounts, Everywhere: true, HistoryChange: regions.ChangeAccounts, settingChanges: accountsSettingChanges},
 	{Kind: KindHook, Hook: HookBackup, Open: "the backup"},
-	{Kind: KindHook, Hook: HookPromote, Everywhere: true, Rights: "restore", Open: "replaying the log"},
-	{Kind: KindHook, Hook: HookImport, AsTheyWere: true, Everywhere: true, Completes: true, News: regions.ChangeImport, Open: "the import"},
-	{Kind: KindHook, Hook: HookCheckImage, requirements: []payloadRequirement{requirePool}, Serves: true, TestsInPod: true},
-	{Kind: KindHook, Hook: HookCheckRepository, matches: func(p Payload) bool { return p.Pool != "" }, Serves: true, TestsInPod: true},
+	{Kind: KindHook, Hook: HookPromote, Everywhere: true, RBACMode: "restore", Open: "replaying the log"},
+	{Kind: KindHook, Hook: HookImport, KeepsTemplate: true, Everywhere: true, Completes: true, HistoryChange: regions.ChangeImport,
+		Open: "the import"},
+	{Kind: KindHook, Hook: HookCheckImage, requirements: []payloadRequirement{requirePool}, IsAuxiliary: true, TestsInPod: true},
+	{Kind: KindHook, Hook: HookCheckRepository, matches: func(p Payload) bool { return p.Pool != "" }, IsAuxiliary: true, TestsInPod: true},
 	{Kind: KindHook, Hook: HookCheckRepository, TestsInPod: true},
 	{Kind: KindHook, Hook: HookSecret, Everywhere: true},
 	{
-		Kind: KindHook, Hook: HookScripts, Everywhere: true, News: regions.ChangeObjects, Open: "the kubelets' update of the files",
+		Kind: KindHook, Hook: HookScripts, Everywhere: true, HistoryChange: regions.ChangeObjects,
+		Open:       "the kubelets' update of the files",
 		TestsInPod: true,
 	},
 	{Kind: KindHook, Hook: HookProxies, Open: "the kubelets' update of the files", TestsInPod: true},
 	{Kind: KindHook, Hook: HookWebhook, Open: "the start of the webhook's pods"},
 	{Kind: KindHook, Hook: HookScaleIn, Everywhere: true},
-	{Kind: KindHook, Hook: HookRestart, Serves: true, Everywhere: true, News: regions.ChangeRestarted},
+	{Kind: KindHook, Hook: HookRestart, IsAuxiliary: true, Everywhere: true, HistoryChange: regions.ChangeRestarted},
 	{
-		Kind: KindHook, Hook: HookRestarted, AsTheyWere: true, Everywhere: true, Completes: true, News: regions.ChangeRestarted,
+		Kind: KindHook, Hook: HookRestarted, KeepsTemplate: true, Everywhere: true, Completes: true, HistoryChange: regions.ChangeRestarted,
 	},
 	{Kind: KindHook, requirements: []payloadRequirement{requireHook}}, // a hook from another version of quorate
 	{Kind: KindApprove}, // not used by any plan yet
 	{
-		Kind: KindFault, requirements: []payloadRequirement{requireTargets, requireFault}, Replicas: EffectRestarts, Calm: true,
-		Backup: true, Rights: "drill",
-		News: regions.ChangeDrilled,
+		Kind: KindFault, requirements: []payloadRequirement{requireTargets, requireFault}, Replicas: EffectRestarts, IsPlannedOutage: true,
+		Backup: true, RBACMode: "drill",
+		HistoryChange: regions.ChangeDrilled,
 	},
 	{
-		Kind: KindSwitchover, matches: func(p Payload) bool { return p.Asked }, requirements: []payloadRequirement{requireOneTarget},
-		AsTheyWere: true, Everywhere: true, Completes: true, News: regions.ChangeLeader, MovesLeader: true,
+		Kind: KindSwitchover, matches: func(p Payload) bool { return p.IsRequested }, requirements: []payloadRequirement{requireOneTarget},
+		KeepsTemplate: true, Everywhere: true, Completes: true, HistoryChange: regions.ChangeLeader, MovesLeader: true,
 	},
 	{Kind: KindSwitchover, MovesLeader: true},
-	{Kind: KindHeal, BringsBack: true, Whole: true},
+	{Kind: KindHeal, RestoresReplicas: true, LeavesReady: true},
 	{
 		Kind: KindStop, requirements: []payloadRequirement{requireObjects}, Replicas: EffectStops, Destroys: true, DeletesObjects: true,
-		End:  "terminate",
-		Undo: undoDestroy,
+		StopVerb: "terminate",
+		Undo:     undoDestroy,
 	},
 	{
 		Kind: KindDeleteData, requirements: []payloadRequirement{requireObjects}, Erases: true, Destroys: true, DeletesObjects: true,
-		Rights: "destroy-data",
-		Final:  "the data can only be recovered from a backup",
+		RBACMode: "destroy-data",
+		Final:    "the data can only be recovered from a backup",
 	},
-	{Kind: KindEvacuate, Replicas: EffectStops, Calm: true, End: "stop (PVCs are kept)", Undo: undoEvacuate},
+	{Kind: KindEvacuate, Replicas: EffectStops, IsPlannedOutage: true, StopVerb: "stop (PVCs are kept)", Undo: undoEvacuate},
 	{
-		Kind: KindDeleteRetainedPVCs, requirements: []payloadRequirement{requireVolumesToDelete}, AsTheyWere: true, Completes: true,
-		News:     regions.ChangeVolumesDeleted,
-		Destroys: true, Final: "the data on deleted volumes cannot be recovered",
+		Kind: KindDeleteRetainedPVCs, requirements: []payloadRequirement{requireVolumesToDelete}, KeepsTemplate: true, Completes: true,
+		HistoryChange: regions.ChangeVolumesDeleted,
+		Destroys:      true, Final: "the data on deleted volumes cannot be recovered",
 	},
 	{
 		Kind: KindExpandPVC, requirements: []payloadRequirement{requireOneTarget, requirePVCAndSize}, Resizes: true,
-		News: regions.ChangeStorage, Open: "volume expansion",
+		HistoryChange: regions.ChangeStorage, Open: "volume expansion",
 		Final: "volumes cannot shrink",
 	},
 	{
@@ -299,19 +306,19 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{
 		Kind: KindRecreateStatefulSet, requirements: []payloadRequirement{requirePool}, Resizes: true, Orphans: true,
-		News: regions.ChangeStorage, Undo: undoTopologyChange,
+		HistoryChange: regions.ChangeStorage, Undo: undoTopologyChange,
 	},
-	{Kind: KindMemberList, News: regions.ChangeMemberList},
+	{Kind: KindMemberList, HistoryChange: regions.ChangeMemberList},
 	{
 		Kind: KindJoin, matches: Payload.isReplacement, requirements: joinStepRequirements(), Replicas: EffectAdds, Counts: true,
-		AsTheyWere: true,
-		News:       regions.ChangeReplaced,
+		KeepsTemplate: true,
+		HistoryChange: regions.ChangeReplaced,
 	},
 	{Kind: KindJoin, requirements: joinStepRequirements(), Replicas: EffectAdds, Counts: true, Undo: undoUpdate},
 	{
 		Kind: KindDecommission, matches: Payload.isReplacement, requirements: []payloadRequirement{requireOneTarget},
-		Replicas: EffectChangesMembership, Counts: true, AsTheyWere: true,
-		News: regions.ChangeReplaced,
+		Replicas: EffectChangesMembership, Counts: true, KeepsTemplate: true,
+		HistoryChange: regions.ChangeReplaced,
 	},
 	{
 		Kind: KindDecommission, requirements: []payloadRequirement{requireTargets}, Replicas: EffectChangesMembership, Counts: true,
@@ -328,8 +335,8 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{
 		Kind: KindCancelRemoval, requirements: []payloadRequirement{requireTargets}, Replicas: EffectChangesMembership,
-		Undo: undoTopologyChange,
-		News: regions.ChangeRemovalCancelled,
+		Undo:          undoTopologyChange,
+		HistoryChange: regions.ChangeRemovalCancelled,
 	},
 	{
 		Kind: KindScaleDown, matches: func(p Payload) bool { return p.ReadReplica }, Replicas: EffectStops, Undo: undoTopologyChange,
@@ -340,54 +347,54 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		Removes: true, KeepsDisks: true,
 	},
 	{
-		Kind: KindMarkForReplacement, requirements: []payloadRequirement{requireOneTarget}, AsTheyWere: true, Named: true,
-		News:  regions.ChangeReplaced,
-		Final: "the old volume is retained, but a replica cannot use it to rejoin the database",
+		Kind: KindMarkForReplacement, requirements: []payloadRequirement{requireOneTarget}, KeepsTemplate: true, Named: true,
+		HistoryChange: regions.ChangeReplaced,
+		Final:         "the old volume is retained, but a replica cannot use it to rejoin the database",
 	},
 	{
 		Kind: KindReplaceVolume, requirements: []payloadRequirement{requirePool, requireOneTarget}, Replicas: EffectRestarts,
-		AsTheyWere: true, Named: true, KeepsDisks: true,
-		News: regions.ChangeReplaced,
+		KeepsTemplate: true, Named: true, KeepsDisks: true,
+		HistoryChange: regions.ChangeReplaced,
 	},
 	{
 		Kind: KindForceRemoveMembers, requirements: []payloadRequirement{requireRemovedClusters}, Replicas: EffectChangesMembership,
 		Counts: true, Everywhere: true, Final: reasonDecommissionIrreversible,
 	},
 	{
-		Kind: KindDropTombstone, matches: func(p Payload) bool { return p.CleanedUp }, Everywhere: true, AsTheyWere: true,
-		News: regions.ChangeClusterCleanedUp, Final: "the cluster's replicas can only return as new members with empty volumes",
+		Kind: KindDropTombstone, matches: func(p Payload) bool { return p.CleanedUp }, Everywhere: true, KeepsTemplate: true,
+		HistoryChange: regions.ChangeClusterCleanedUp, Final: "the cluster's replicas can only return as new members with empty volumes",
 	},
 	{
-		Kind: KindDropTombstone, Everywhere: true, AsTheyWere: true, News: regions.ChangeTombstoneDropped,
+		Kind: KindDropTombstone, Everywhere: true, KeepsTemplate: true, HistoryChange: regions.ChangeTombstoneDropped,
 		Final: "quorate can no longer clean up the cluster",
 	},
 	{Kind: KindUninstallCluster, requirements: []payloadRequirement{requireObjects}, Destroys: true, DeletesObjects: true},
 	{
-		Kind: KindUnregisterCluster, Everywhere: true, News: regions.ChangeClusterRemoved,
+		Kind: KindUnregisterCluster, Everywhere: true, HistoryChange: regions.ChangeClusterRemoved,
 		Final: "a removed cluster can only be added again as a new cluster",
 	},
-	{Kind: KindRecordRestore, AsTheyWere: true, Everywhere: true},
-	{Kind: KindStageVolumes, Everywhere: true, Rights: "restore", Open: "copying the data"},
-	{Kind: KindStopReplicas, matches: Payload.isCleanUp, Replicas: EffectStops, AsTheyWere: true, End: "stop"},
-	{Kind: KindStopReplicas, Replicas: EffectStops, AsTheyWere: true, Rights: "restore", End: "stop"},
-	{Kind: KindDetachVolumes, matches: Payload.isCleanUp, AsTheyWere: true, MovesVolumes: true},
-	{Kind: KindDetachVolumes, AsTheyWere: true, MovesVolumes: true, Rights: "restore"},
-	{Kind: KindAttachVolumes, MovesVolumes: true, Rights: "restore"},
-	{Kind: KindResetLock, AsTheyWere: true, Everywhere: true},
+	{Kind: KindRecordRestore, KeepsTemplate: true, Everywhere: true},
+	{Kind: KindStageVolumes, Everywhere: true, RBACMode: "restore", Open: "copying the data"},
+	{Kind: KindStopReplicas, matches: Payload.isCleanUp, Replicas: EffectStops, KeepsTemplate: true, StopVerb: "stop"},
+	{Kind: KindStopReplicas, Replicas: EffectStops, KeepsTemplate: true, RBACMode: "restore", StopVerb: "stop"},
+	{Kind: KindDetachVolumes, matches: Payload.isCleanUp, KeepsTemplate: true, MovesVolumes: true},
+	{Kind: KindDetachVolumes, KeepsTemplate: true, MovesVolumes: true, RBACMode: "restore"},
+	{Kind: KindAttachVolumes, MovesVolumes: true, RBACMode: "restore"},
+	{Kind: KindResetLock, KeepsTemplate: true, Everywhere: true},
 	{Kind: KindCreateLoadBalancers, matches: func(p Payload) bool { return len(p.Targets) > 0 }, Open: "load balancer provisioning"},
 	{Kind: KindCreateLoadBalancers},
 	{
 		Kind: KindUpdateLoadBalancer, requirements: []payloadRequirement{requireOneTarget}, Reroutes: true, UpdatesLoadBalancer: true,
-		News: regions.ChangeLoadBalancers, Undo: undoTopologyChange, Open: "load balancer provisioning",
+		HistoryChange: regions.ChangeLoadBalancers, Undo: undoTopologyChange, Open: "load balancer provisioning",
 	},
 	{Kind: KindSwitchDNS, matches: func(p Payload) bool { return p.Back }, requirements: []payloadRequirement{requireOneTarget}},
 	{
 		Kind: KindSwitchDNS, requirements: []payloadRequirement{requireOneTarget}, Reroutes: true, SwitchesMode: true, Everywhere: true,
-		News: regions.ChangeLoadBalancers, Undo: undoTopologyChange,
+		HistoryChange: regions.ChangeLoadBalancers, Undo: undoTopologyChange,
 	},
 	{
 		Kind: KindDeleteLoadBalancers, matches: func(p Payload) bool { return p.Condition == ConditionReady }, Reroutes: true,
-		requirements: []payloadRequirement{requireOneTarget}, News: regions.ChangeLoadBalancers, Undo: undoTopologyChange,
+		requirements: []payloadRequirement{requireOneTarget}, HistoryChange: regions.ChangeLoadBalancers, Undo: undoTopologyChange,
 		deletesLoadBalancers: true,
 	},
 	{Kind: KindDeleteLoadBalancers, deletesLoadBalancers: true},

@@ -16,10 +16,12 @@ func requireTargets(p Payload) string         { return nameIfMissing("target", l
 func requireDuration(p Payload) string        { return nameIfMissing("duration", p.Duration == "") }
 func requireObjects(p Payload) string         { return nameIfMissing("object", len(p.Objects) == 0) }
 func requireVolumesToDelete(p Payload) string { return nameIfMissing("disk", len(p.Discards) == 0) }
-func requireRemovedClusters(p Payload) string { return nameIfMissing("cluster", len(p.Leavers) == 0) }
+func requireRemovedClusters(p Payload) string {
+	return nameIfMissing("cluster", len(p.RemovedClusters) == 0)
+}
 
 func requirePVCAndSize(p Payload) string {
-	return nameIfMissing("claim", p.Claim == "" || p.Size == "")
+	return nameIfMissing("claim", p.PVC == "" || p.Size == "")
 }
 func requireHook(p Payload) string { return nameIfMissing("hook", p.Hook == "") }
 func requireFault(p Payload) string {

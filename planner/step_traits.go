@@ -34,22 +34,22 @@ type Traits struct {
 	Removes bool
 	// PreparesRemoval is set if a later step removes the target replica, whose removal can still be cancelled after this one.
 	PreparesRemoval bool
-	// Serves is set if the step only supports steps that change replicas, and is dropped without them.
-	Serves bool
+	// IsAuxiliary is set if the step only supports steps that change replicas, and is dropped without them.
+	IsAuxiliary bool
 	// TestsInPod is set if the step tests the user's image, scripts or repository, which the simulator cannot.
 	TestsInPod bool
-	// Tunes is set if the step manages the database's settings, replication, data version or alarms.
-	Tunes bool
-	// Gate is set for a database health check.
-	Gate bool
+	// ManagesDatabase is set if the step manages the database's settings, replication, data version or alarms.
+	ManagesDatabase bool
+	// IsHealthCheck is set for a database health check.
+	IsHealthCheck bool
 	// Soaks is set if the step only waits for its duration.
 	Soaks bool
-	// Calm is set if the step takes replicas down on purpose, and requires a fully healthy deployment.
-	Calm bool
+	// IsPlannedOutage is set if the step takes replicas down on purpose, and requires a fully healthy deployment.
+	IsPlannedOutage bool
 	// Renews is set if the disrupted replicas restart with the latest template.
 	Renews bool
-	// AsTheyWere is set if they restart with their current template.
-	AsTheyWere bool
+	// KeepsTemplate is set if they restart with their current template.
+	KeepsTemplate bool
 	// Reroutes is set if the disrupted replicas keep running, but may lose their connections to other clusters.
 	Reroutes bool
 	// SwitchesMode is set if the step moves a replica to the topology's network mode.
@@ -62,10 +62,10 @@ type Traits struct {
 	Named bool
 	// Completes is set if the step completes its command, even while a cluster is unreachable.
 	Completes bool
-	// BringsBack is set if the step lets replicas return that were taken down on purpose.
-	BringsBack bool
-	// Whole is set if the target replicas are ready after the step.
-	Whole bool
+	// RestoresReplicas is set if the step lets replicas return that were taken down on purpose.
+	RestoresReplicas bool
+	// LeavesReady is set if the target replicas are ready after the step.
+	LeavesReady bool
 	// Backup is set if rollout.requireBackup applies to the step.
 	Backup bool
 	// Initialises is set if the step initialises the database.
@@ -76,7 +76,7 @@ type Traits struct {
 	Destroys bool
 	// DeletesObjects is set if the step deletes the objects in its payload.
 	DeletesObjects bool
-	// KeepsDisks is set if the step moves PVs to retained PVCs, unless Payload.LeaveClaims is set.
+	// KeepsDisks is set if the step moves PVs to retained PVCs, unless Payload.KeepPVCNames is set.
 	KeepsDisks bool
 	// MovesVolumes is set if the step exchanges the volumes of stopped replicas.
 	MovesVolumes bool
@@ -92,11 +92,11 @@ type Traits struct {
 	Everywhere bool
 	// MovesLeader is set if the step transfers leadership, and does nothing else.
 	MovesLeader bool
-	// Rights is the `quorate rbac` mode that grants the permissions needed beyond those of an apply.
-	Rights string
+	// RBACMode is the `quorate rbac` mode that grants the permissions needed beyond those of an apply.
+	RBACMode string
 
-	// News is the change that the step represents in the run history (see IntendedChanges). It is empty for supporting steps.
-	News regions.ChangeKind
+	// HistoryChange is the change that the step represents in the run history (see IntendedChanges). It is empty for supporting steps.
+	HistoryChange regions.ChangeKind
 
 	// Final is the reason why the step cannot be undone, if any.
 	Final string
@@ -106,10 +106,10 @@ type Traits struct {
 	settingChanges func(*planState, Payload) []SettingChange
 	// Open names work of unknown duration in this step or the following ones.
 	Open string
-	// Beside is the step's label when a printed plan shows it on the line of the step that it belongs to.
-	Beside string
-	// End is the verb for how the step stops replicas. It follows "3 to" in the summary line.
-	End string
+	// InlineLabel is the step's label when a printed plan shows it on the line of the step that it belongs to.
+	InlineLabel string
+	// StopVerb is the verb for how the step stops replicas. It follows "3 to" in the summary line.
+	StopVerb string
 }
 
 // Kinds lists all kinds.

@@ -69,7 +69,7 @@ func originFromRevisions(state regions.ClusterState, pods []regions.PodState) po
 	return podOrigin{}
 }
 
-// NeedsPreviousTemplates reports whether the plan needs Input.Former: an initialised database lacks a StatefulSet, and no
+// NeedsPreviousTemplates reports whether the plan needs Input.PreviousTemplates: an initialised database lacks a StatefulSet, and no
 // ControllerRevision has the template of its running pods.
 func NeedsPreviousTemplates(in Input) bool {
 	ps := newPlanState(in)
@@ -100,17 +100,17 @@ func PodTemplatesOf(desired map[string][]map[string]any) PodTemplates {
 func adoptionProblems(pods []regions.PodState, object map[string]any) []string {
 	var out []string
 	for _, pod := range pods {
-		if pod.Loose.Owner != "" {
-			out = append(out, fmt.Sprintf("pod %s is owned by %s", pod.ID, pod.Loose.Owner))
+		if pod.Orphaned.Owner != "" {
+			out = append(out, fmt.Sprintf("pod %s is owned by %s", pod.ID, pod.Orphaned.Owner))
 			continue
 		}
 		for _, key := range slices.Sorted(maps.Keys(SelectorOf(object))) {
-			if want := SelectorOf(object)[key]; pod.Loose.Labels[key] != want {
+			if want := SelectorOf(object)[key]; pod.Orphaned.Labels[key] != want {
 				out = append(out, fmt.Sprintf("pod %s is missing label %s=%s", pod.ID, key, want))
 			}
 		}
 		for _, name := range PVCTemplateNames(object) {
-			if pvc := name + "-" + pod.ID.Pod(); !slices.Contains(pod.Loose.Claims, pvc) {
+			if pvc := name + "-" + pod.ID.Pod(); !slices.Contains(pod.Orphaned.PVCs, pvc) {
 				out = append(out, fmt.Sprintf("pod %s does not mount PVC %s", pod.ID, pvc))
 			}
 		}
@@ -158,7 +158,7 @@ func (p *pool) adoptingStatefulSet(ps *planState) *regions.StatefulSetState {
 		return nil
 	}
 	revision, size := pods[0].Revision, pods[len(pods)-1].ID.Ordinal+1
-	if origin := findPodOrigin(p.cluster.state, pods, ps.Former[p.cluster.name][p.name]); origin.revision != "" {
+	if origin := findPodOrigin(p.cluster.state, pods, ps.PreviousTemplates[p.cluster.name][p.name]); origin.revision != "" {
 		revision = origin.revision
 	}
 	return &regions.StatefulSetState{
@@ -175,7 +175,7 @@ func (p *pool) compareOrphanTemplates(ps *planState, object *regions.ObjectState
 		p.templateChanged, p.targetRevision = true, ""
 		return
 	}
-	origin := findPodOrigin(p.cluster.state, p.cluster.state.OrphanedPods(p.name), ps.Former[p.cluster.name][p.name])
+	origin := findPodOrigin(p.cluster.state, p.cluster.state.OrphanedPods(p.name), ps.PreviousTemplates[p.cluster.name][p.name])
 	switch {
 	case origin.template == nil:
 	case origin.revision != "":
@@ -225,11 +225,11 @@ func restoreLabelsHint(s *targetCluster, pods []regions.PodState, sts map[string
 	for _, pod := range pods {
 		var missing []string
 		for key, value := range SelectorOf(sts) {
-			if pod.Loose.Labels[key] != value {
+			if pod.Orphaned.Labels[key] != value {
 				missing = append(missing, key+"="+value)
 			}
 		}
-		if slices.Sort(missing); len(missing) > 0 && pod.Loose.Owner == "" {
+		if slices.Sort(missing); len(missing) > 0 && pod.Orphaned.Owner == "" {
 			out = append(out, labelPodCommand(s.spec, pod.ID, missing))
 		}
 	}
@@ -248,14 +248,14 @@ func labelPodCommand(c regions.Cluster, id regions.ReplicaID, labels []string) s
 func refuseForeignOwnedPods(b *planBuilder, s *targetCluster) {
 	for _, pod := range s.state.AllPods() {
 		switch {
-		case pod.Loose == nil || FindStatefulSet(s.state, pod.ID.Pool) == nil:
-		case pod.Loose.Owner != "":
+		case pod.Orphaned == nil || FindStatefulSet(s.state, pod.ID.Pool) == nil:
+		case pod.Orphaned.Owner != "":
 			b.addRefusal(Refusal{
 				Code: "unfit-pods", Cluster: s.name, Message: fmt.Sprintf("pod %s is owned by %s, not by StatefulSet %s", pod.ID,
-					pod.Loose.Owner, pod.ID.Pool),
+					pod.Orphaned.Owner, pod.ID.Pool),
 				Hint: "find out what created the pod. Once the pod is deleted, StatefulSet " + pod.ID.Pool + " creates a replacement",
 			})
-		case len(pod.Loose.Lacks) > 0:
+		case len(pod.Orphaned.Lacks) > 0:
 			b.addNote(describeMissingLabels(s.spec, pod))
 		}
 	}
@@ -263,7 +263,7 @@ func refuseForeignOwnedPods(b *planBuilder, s *targetCluster) {
 
 func describeMissingLabels(c regions.Cluster, pod regions.PodState) string {
 	return fmt.Sprintf("pod %s is running, but is missing label %s, which its StatefulSet and Service select on. To restore the label: "+
-		"%s", pod.ID, strings.Join(pod.Loose.Lacks, ", "), labelPodCommand(c, pod.ID, pod.Loose.Lacks))
+		"%s", pod.ID, strings.Join(pod.Orphaned.Lacks, ", "), labelPodCommand(c, pod.ID, pod.Orphaned.Lacks))
 }
 
 func podReplicaIDs(pods []regions.PodState) []regions.ReplicaID {

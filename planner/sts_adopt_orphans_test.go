@@ -12,13 +12,13 @@ import (
 )
 
 func newOrphanedPod(ordinal int, revision string, change func(*regions.OrphanedPod)) regions.PodState {
-	orphaned := &regions.OrphanedPod{Labels: map[string]string{"app": "db"}, Claims: []string{"data-db-" + string(rune('0'+ordinal))}}
+	orphaned := &regions.OrphanedPod{Labels: map[string]string{"app": "db"}, PVCs: []string{"data-db-" + string(rune('0'+ordinal))}}
 	if change != nil {
 		change(orphaned)
 	}
 	return regions.PodState{
 		ID: regions.ReplicaID{Cluster: "use1", Pool: "db", Ordinal: ordinal}, Revision: revision, Phase: "Running", Ready: true,
-		Loose: orphaned,
+		Orphaned: orphaned,
 	}
 }
 
@@ -78,7 +78,7 @@ func TestUnadoptablePodsAreRejected(t *testing.T) {
 	changes := map[string]func(*regions.OrphanedPod){
 		"Job/copy": func(l *regions.OrphanedPod) { l.Owner = "Job/copy" },
 		"label":    func(l *regions.OrphanedPod) { l.Labels = nil },
-		"volume":   func(l *regions.OrphanedPod) { l.Claims = []string{"disk-db-0"} },
+		"volume":   func(l *regions.OrphanedPod) { l.PVCs = []string{"disk-db-0"} },
 	}
 	for name, change := range changes {
 		state := regions.ClusterState{Cluster: "use1", Pods: []regions.PodState{newOrphanedPod(0, "db-a", change)}}
@@ -99,8 +99,8 @@ func TestPlanAdoptsOrphansWithoutRestarts(t *testing.T) {
 		state := &in.Observed[i].State
 		state.LooseRevisions, state.StatefulSets = state.StatefulSets[0].Revisions, nil
 		for j := range state.Pods {
-			state.Pods[j].Loose = &regions.OrphanedPod{
-				Labels: planner.SelectorOf(desiredStatefulSet(in, state.Cluster)), Claims: pvcNamesOfReplica(in, state.Pods[j].ID),
+			state.Pods[j].Orphaned = &regions.OrphanedPod{
+				Labels: planner.SelectorOf(desiredStatefulSet(in, state.Cluster)), PVCs: pvcNamesOfReplica(in, state.Pods[j].ID),
 			}
 		}
 		for j, o := range in.Observed[i].Objects {
@@ -116,7 +116,7 @@ func TestPlanAdoptsOrphansWithoutRestarts(t *testing.T) {
 	}
 	assert.Assert(t, slices.ContainsFunc(plan.Steps, func(s planner.Step) bool { return s.Kind == planner.KindApply }))
 
-	in.Observed[0].State.Pods[1].Loose.Owner = "Job/copy"
+	in.Observed[0].State.Pods[1].Orphaned.Owner = "Job/copy"
 	refused := planner.Build(in)
 	assert.Assert(t, slices.ContainsFunc(refused.Refusals, func(r planner.Refusal) bool { return r.Code == "unfit-pods" }))
 }
@@ -127,7 +127,8 @@ func TestOrphanWithMissingLabelGetsHint(t *testing.T) {
 	in := w.buildInput()
 	state := &in.Observed[0].State
 	id := regions.ReplicaID{Cluster: state.Cluster, Pool: "bank"}
-	state.Pods = []regions.PodState{{ID: id, Phase: "Running", Ready: true, Loose: &regions.OrphanedPod{Claims: pvcNamesOfReplica(in, id)}}}
+	state.Pods = []regions.PodState{{ID: id, Phase: "Running", Ready: true,
+		Orphaned: &regions.OrphanedPod{PVCs: pvcNamesOfReplica(in, id)}}}
 	desired, _ := desiredStatefulSet(in, state.Cluster)["spec"].(map[string]any)
 	desired["selector"] = map[string]any{"matchLabels": map[string]any{"app": "db"}}
 	refusals := planner.Build(in).Refusals

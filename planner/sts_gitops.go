@@ -90,7 +90,7 @@ func checkGitOpsBeforeDeletion(ps *planState, b *planBuilder, s *targetCluster, 
 func checkGitOpsBeforeClusterRemoval(ps *planState, b *planBuilder) {
 	for _, s := range ps.clusters {
 		if s.beingRemoved && !ps.ExpectsSync {
-			checkGitOpsBeforeDeletion(ps, b, s, "apply", ps.isScaleInProtected() && !ps.GoesBack && len(ps.Returns) == 0)
+			checkGitOpsBeforeDeletion(ps, b, s, "apply", ps.isScaleInProtected() && !ps.IsRollback && len(ps.Returns) == 0)
 		}
 	}
 }

@@ -53,19 +53,19 @@ func TestStatefulSetDeletionUnderGitOps(t *testing.T) {
 	}{
 		"protected":                   {func(*planner.Input) {}, outcome{Refusals: 3, Deleting: 3}},
 		"with restarts":               {allowRestartForExpansion, outcome{Refusals: 3, Deleting: 6}},
-		"new volumes only":            {func(in *planner.Input) { in.NewDisks = true }, outcome{Refusals: 3, Deleting: 3}},
+		"new volumes only":            {func(in *planner.Input) { in.NewVolumesOnly = true }, outcome{Refusals: 3, Deleting: 3}},
 		"GitOps marks on the Service": {moveFluxLabelsToService, outcome{Refusals: 3, Deleting: 3}},
 		"suspended":                   {func(in *planner.Input) { in.GitOpsSuspended = true }, outcome{Deleting: 3, Notes: 3}},
 		"unprotected": {
-			func(in *planner.Input) { in.Topology.Spec.ScaleInProtection, in.RestartToGrow = "disabled", true },
+			func(in *planner.Input) { in.Topology.Spec.ScaleInProtection, in.RestartToExpand = "disabled", true },
 			outcome{Deleting: 6, Notes: 3},
 		},
-		"a rollback deletes none":  {func(in *planner.Input) { in.GoesBack = true }, outcome{}},
+		"a rollback deletes none":  {func(in *planner.Input) { in.IsRollback = true }, outcome{}},
 		"a StatefulSet is missing": {deleteFirstStatefulSet, outcome{Deferred: 2}},
 		"missing, and its replica restarts": {func(in *planner.Input) {
 			moveFluxLabelsToService(in)
 			deleteFirstStatefulSet(in)
-			in.RestartToGrow = true
+			in.RestartToExpand = true
 		}, outcome{Deferred: 5}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -130,7 +130,7 @@ func TestLocalityChangeIsRefused(t *testing.T) {
 // deleteStateConfigMaps makes the database look manually installed.
 func deleteStateConfigMaps(w *fakeDeployment) {
 	for _, k := range w.clusters {
-		k.state.Record = regions.StateConfigMap{}
+		k.state.Stored = regions.StateConfigMap{}
 	}
 }
 

@@ -47,7 +47,7 @@ func newPool(ps *planState, s *targetCluster, size regions.PoolSize) *pool {
 		return p
 	}
 	p.created = max(p.liveReplicas(), countReplicasWithPVCs(s.state, size.Name, ps.Topology.Pools(s.spec)))
-	p.members = max(p.created, s.state.Record.ReplicasBeingRestored(size))
+	p.members = max(p.created, s.state.Stored.ReplicasBeingRestored(size))
 	switch {
 	case ps.Topology.HasDynamicMembership() && s.state.Members != nil:
 		p.members = max(p.created, p.countListedMembers())
@@ -195,7 +195,7 @@ func (p *pool) canStayReleased() bool {
 // created before the first replica starts.
 func (p *pool) wasDeletedWithPVCs() bool {
 	s := p.cluster
-	return p.live == nil && p.created == 0 && p.want > 0 && slices.ContainsFunc(s.state.Record.Inventory, func(ref regions.ObjectRef) bool {
+	return p.live == nil && p.created == 0 && p.want > 0 && slices.ContainsFunc(s.state.Stored.Inventory, func(ref regions.ObjectRef) bool {
 		return ref.IsBuiltinKind("StatefulSet") && ref.Name == p.name
 	})
 }
@@ -210,7 +210,7 @@ func (p *pool) pvcNamesFromOrdinal(first int) []string {
 	s := p.cluster
 	var out []string
 	for ordinal := first; ordinal < p.members; ordinal++ {
-		for _, c := range s.state.Claims {
+		for _, c := range s.state.PVCs {
 			if regions.IsPVCOfReplica(s.state, c, p.replicaID(ordinal)) {
 				out = append(out, c.Name)
 			}

@@ -17,10 +17,10 @@ const previousRevision = "former"
 // statefulSetWithPreviousTemplate returns the pool's StatefulSet as a run will recreate it. It returns nil if the StatefulSet never
 // existed, or if its template is unchanged.
 func (p *pool) statefulSetWithPreviousTemplate(ps *planState) *regions.StatefulSetState {
-	s, previous := p.cluster, ps.Former[p.cluster.name][p.name]
+	s, previous := p.cluster, ps.PreviousTemplates[p.cluster.name][p.name]
 	desired := s.desiredStatefulSet(p.name)
 	existed := s.emptied || countReplicasWithPVCs(s.state, p.name, ps.Topology.Pools(s.spec)) > 0
-	if previous == nil || ps.FormerUntried || desired == nil || !existed || !ps.stage.IsInstalled() ||
+	if previous == nil || ps.PreviousWasIncomplete || desired == nil || !existed || !ps.stage.IsInstalled() ||
 		len(s.state.OrphanedPods(p.name)) > 0 ||
 		equalValues(previous, podTemplate(desired)) {
 		return nil

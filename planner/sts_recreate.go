@@ -24,7 +24,7 @@ func recreateStatefulSets(ps *planState, b *planBuilder) {
 			ID: s.name + "/remake/" + p.name, Kind: KindRecreateStatefulSet, Cluster: s.name, Region: s.region,
 			Summary: fmt.Sprintf("Recreate StatefulSet %s/%s (pods keep running)", s.name, p.name),
 			Why:     "volumeClaimTemplates are immutable; no pod restarts",
-			Payload: Payload{Pool: p.name, NewDisks: ps.NewDisks},
+			Payload: Payload{Pool: p.name, NewVolumesOnly: ps.NewVolumesOnly},
 		}
 		if slices.ContainsFunc(b.plan.Held, func(h DeferredStep) bool { return h.Cluster == s.name }) {
 			b.deferStep(step, "the StatefulSet's pods must be restarted first")
@@ -136,7 +136,7 @@ func RunningTemplate(state regions.ClusterState, sts regions.StatefulSetState) (
 		switch {
 		case !replicas.Of(state, pod.ID).IsLive() || pod.ID.Ordinal >= sts.Replicas:
 			return nil, "pod " + pod.ID.String() + " to terminate"
-		case pod.Loose != nil:
+		case pod.Orphaned != nil:
 			return nil, "pod " + pod.ID.String() + " to be adopted by its StatefulSet"
 		case i > 0 && pod.Revision != revision:
 			return nil, fmt.Sprintf("all pods of StatefulSet %s in %s to run the same pod template", sts.Name, state.Cluster)

@@ -110,12 +110,12 @@ func repinPartition(_ *planState, b *planBuilder, p *pool) {
 
 // IsPartitionReleased reports whether the state ConfigMap lists the partition as released, and it has not been pinned since.
 func IsPartitionReleased(state regions.ClusterState, sts regions.StatefulSetState) bool {
-	return slices.Contains(state.Record.Database.Released, sts.Name) && !slices.Contains(sts.PartitionManagers, RolloutManager)
+	return slices.Contains(state.Stored.Database.Released, sts.Name) && !slices.Contains(sts.PartitionManagers, RolloutManager)
 }
 
 // hasStaleReleasedPartition reports whether the state ConfigMap lists a partition as released that is pinned again.
 func hasStaleReleasedPartition(state regions.ClusterState) bool {
-	return slices.ContainsFunc(state.Record.Database.Released, func(pool string) bool {
+	return slices.ContainsFunc(state.Stored.Database.Released, func(pool string) bool {
 		sts := FindStatefulSet(state, pool)
 		return sts != nil && !IsPartitionReleased(state, *sts)
 	})

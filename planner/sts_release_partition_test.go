@@ -102,7 +102,7 @@ func TestReleasedPartitionIsRepinnedOnChange(t *testing.T) {
 			}
 			w.runPlan(p)
 			if again := w.buildPlan(); !again.Empty() || len(again.Notes) > 0 ||
-				len(w.clusters["use1"].state.Record.Database.Released) > 0 {
+				len(w.clusters["use1"].state.Stored.Database.Released) > 0 {
 				t.Errorf("still counts as released:\n%s", formatPlan(again))
 			}
 		})

@@ -15,7 +15,7 @@ type PodTemplates map[string]map[string]map[string]any
 // PlannedTemplates returns the pools' pod templates after the apply, according to server-side dry runs. It omits pools without a dry run.
 func PlannedTemplates(in Input) PodTemplates {
 	out := PodTemplates{}
-	if in.LoseDisk != (regions.ReplicaID{}) {
+	if in.DiscardVolume != (regions.ReplicaID{}) {
 		return out // the plan applies no overlay
 	}
 	for _, o := range in.availableObservations() {

@@ -9,7 +9,7 @@ import (
 
 // lowerGoalToAchievable sets SurvivalGoal.Achievable from the plan's current layout and rules.
 func (b *planBuilder) lowerGoalToAchievable(ps *planState) {
-	p, layout := &b.plan.Promise, b.members.Layout
+	p, layout := &b.plan.Goal, b.members.Layout
 	layout.Replication = regions.RulesAfterRebalancing(layout.Replication) // unplaced ranges are a reason to wait
 	steady, updating := layout.FaultTolerance(nil), layout.WorstFaultTolerance(ps.Topology.Spec.Rollout.MaxUnavailable)
 	p.Achievable = nil
@@ -48,19 +48,19 @@ func goalFor(e regions.FaultTolerance, declared, lowered regions.Failure) region
 func (p *Plan) DisruptionViolation(e regions.FaultTolerance) string {
 	goal := p.GoalDuringDisruption()
 	if len(p.UnavailableClusters()) == 0 {
-		goal = goalFor(e, p.Promise.WhileUpdating, goal)
+		goal = goalFor(e, p.Goal.WhileUpdating, goal)
 	}
 	return SurvivalGoalViolation(e, goal)
 }
 
 // noteAchievableGoal states the real fault tolerance of a layout that cannot meet its goal. It reports whether it covered survive.failure.
 func noteAchievableGoal(ps *planState, b *planBuilder) bool {
-	p, layout := b.plan.Promise, b.members.Layout
+	p, layout := b.plan.Goal, b.members.Layout
 	layout.Replication = regions.RulesAfterRebalancing(layout.Replication)
 	steady, updating := layout.FaultTolerance(nil), layout.WorstFaultTolerance(ps.Topology.Spec.Rollout.MaxUnavailable)
 	if !isLimited(steady, p.Failure) && !isLimited(updating, p.WhileUpdating) {
 		if p.Achievable != nil {
-			b.addNote(fmt.Sprintf("the survival goal is not met until this plan has finished. The database currently %s", p.AtRest))
+			b.addNote(fmt.Sprintf("the survival goal is not met until this plan has finished. The database currently %s", p.SteadyState))
 		}
 		return p.Achievable != nil
 	}

@@ -14,7 +14,7 @@ import (
 // default goal is computed from the new layout, so it would accept any edit.
 func refuseLowerFaultTolerance(ps *planState, b *planBuilder) {
 	file := regions.WithoutRemovedClusters(ps.Topology)
-	if !file.Omitted.Failure || ps.GoesBack || !ps.stage.IsInstalled() {
+	if !file.Omitted.Failure || ps.IsRollback || !ps.stage.IsInstalled() {
 		return
 	}
 	declared := regions.DeclaredLayout(file)
@@ -74,7 +74,7 @@ func (ps *planState) installedMembers(applied *regions.Topology, declared region
 func (ps *planState) recordedTopologies() (latest, applied *regions.Topology) {
 	// corrupt entries are skipped
 	runs, _ := regions.NewStateQuorum(ps.Topology, ps.unavailableClusters()).RecordedRuns(ps.clusterStates, ps.Now)
-	runs = lists.Filter(runs, func(r regions.KnownRun) bool { return r.Doubt == "" && r.Topology != "" })
+	runs = lists.Filter(runs, func(r regions.KnownRun) bool { return r.Unconfirmed == "" && r.Topology != "" })
 	topologyOf := func(at int) *regions.Topology {
 		if at < 0 || at >= len(runs) {
 			return nil

@@ -33,9 +33,9 @@ func DisplayedFaultTolerance(
 func (b *planBuilder) initSurvivalGoal(ps *planState) {
 	survive := ps.Topology.Spec.Survive
 	p := SurvivalGoal{
-		Failure: survive.Failure, WhileUpdating: survive.WhileUpdating, Basis: goalBasisDeclared,
+		Failure: survive.Failure, WhileUpdating: survive.WhileUpdating, Source: goalBasisDeclared,
 		Conditional: ps.Topology.IsSurvivalConditional(),
-		InForce:     !ps.stage.IsNew(),
+		Applies:     !ps.stage.IsNew(),
 	}
 	layout := regions.DeclaredLayout(ps.Topology)
 	if ps.CheckManifests {
@@ -46,7 +46,7 @@ func (b *planBuilder) initSurvivalGoal(ps *planState) {
 	if !ps.stage.IsNew() {
 		b.members = regions.ObservedMembership(ps.fullTopology, ps.clusterStates, regions.SurplusCountsAsMember)
 		if slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return len(s.AllPods()) > 0 }) {
-			p.Basis = goalBasisLive
+			p.Source = goalBasisLive
 		}
 		p.Replication = regions.DistinctRules(EffectiveReplicationRules(ps.Input))
 		b.members.Layout.Replication = p.Replication
@@ -56,8 +56,8 @@ func (b *planBuilder) initSurvivalGoal(ps *planState) {
 		shown = shown.WithPendingChanges(ps.clusterStates, nil)
 	}
 	shown.Layout = ps.withRecordedGoal(shown.Layout)
-	p.AtRest, p.Now = shown.Layout.FaultTolerance(nil), shown.FaultTolerance()
-	b.plan.Promise, b.plan.Stage = p, ps.stage
+	p.SteadyState, p.Now = shown.Layout.FaultTolerance(nil), shown.FaultTolerance()
+	b.plan.Goal, b.plan.Stage = p, ps.stage
 	b.lowerGoalToAchievable(ps)
 }
 
@@ -80,7 +80,7 @@ func guaranteeIfBelowDeclared(t *regions.Topology, worst regions.Layout) *Schedu
 	return &g
 }
 
-// The values of SurvivalGoal.Basis.
+// The values of SurvivalGoal.Source.
 const (
 	goalBasisDeclared = "declared"
 	goalBasisLive     = "live"
@@ -90,7 +90,7 @@ const (
 func SurvivalGoalViolation(e regions.FaultTolerance, goal regions.Failure) string {
 	switch {
 	case !e.HasQuorum():
-		return fmt.Sprintf("the database would lose quorum (quorum margin %d)", e.Slack)
+		return fmt.Sprintf("the database would lose quorum (quorum margin %d)", e.QuorumMargin)
 	case goal != "" && goal != regions.FailureNone && !e.Survives[goal]:
 		return fmt.Sprintf("the database would not tolerate the loss of one %s (required by survive.whileUpdating)", goal)
 	}
@@ -104,7 +104,7 @@ func (b *planBuilder) checkSurvivalGoal(s Step) bool {
 	if unavailable == "" || b.plan.classAt(s, b.members).IsRepair() {
 		return true
 	}
-	switch reason := b.plan.DisruptionViolation(*s.Exposure); {
+	switch reason := b.plan.DisruptionViolation(*s.FaultTolerance); {
 	case b.members.Layout.Model == regions.ModelNone:
 		b.deferStep(s, "cannot determine whether the database stays available during this step. The state of the replicas in "+unavailable+
 			" is unknown, so they count as down")
@@ -122,14 +122,14 @@ func (b *planBuilder) survivalGoalHint(s Step, e regions.FaultTolerance) string 
 	others := lists.Difference(b.plan.Down, s.Disrupts)
 	down := lists.Map(lists.Filter(others, func(id regions.ReplicaID) bool { return b.members.Down[id] }), regions.ReplicaID.String)
 	switch {
-	case isLimited && e.LimitedBy != "" && (e.IsLimitedBelow(b.plan.Promise.WhileUpdating) || !e.HasQuorum()):
+	case isLimited && e.LimitedBy != "" && (e.IsLimitedBelow(b.plan.Goal.WhileUpdating) || !e.HasQuorum()):
 		return "restore any replicas that are down, lower rollout.maxUnavailable, or " + limitingRuleHint(b.members.Layout, limiting)
 	case len(down) > 0:
 		return "recover the replicas that are down first (" + strings.Join(down, ", ") + "): `quorate apply` starts them, or says " +
 			"what they need. Alternatively, lower survive.whileUpdating in the topology"
 	case !e.HasQuorum():
 		return "add replicas or regions, and wait for them to become ready before restarting this replica"
-	case found && weakest.Placing != nil:
+	case found && weakest.Placement != nil:
 		return "run `quorate apply` first, which waits until the data is replicated across regions; `quorate status` shows the progress"
 	case found && weakest.OneRegion:
 		return "configure the database to replicate " + weakest.Of + " across regions, or lower survive.whileUpdating in the topology"
@@ -149,7 +149,7 @@ func (b *planBuilder) describeWeakestRule() string {
 	switch {
 	case !found:
 		return ""
-	case weakest.Placing != nil:
+	case weakest.Placement != nil:
 		return " (the database has " + weakest.Of + ")"
 	case weakest.System || weakest.Constraints != nil:
 		return ". The database has " + texts.SafeLine(weakest.Describe())
@@ -161,9 +161,9 @@ func (b *planBuilder) describeWeakestRule() string {
 
 // noteUnmetSurvivalGoal adds a note if the goal is not met even with every replica ready.
 func noteUnmetSurvivalGoal(ps *planState, b *planBuilder) {
-	switch p := b.plan.Promise; {
+	switch p := b.plan.Goal; {
 	case noteAchievableGoal(ps, b):
-	case p.Basis != goalBasisLive || p.Failure == "" || p.Failure == regions.FailureNone || p.AtRest.Survives[p.Failure]:
+	case p.Source != goalBasisLive || p.Failure == "" || p.Failure == regions.FailureNone || p.SteadyState.Survives[p.Failure]:
 	case ps.expandingRegions && b.members.Layout.FaultTolerance(nil).Survives[p.Failure]:
 		b.addNote(fmt.Sprintf("the database does not tolerate the loss of one %s yet (required by survive.failure); it will at the end of "+
 			"this plan", p.Failure))

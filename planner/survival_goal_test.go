@@ -29,8 +29,8 @@ func TestCurrentFaultTolerance(t *testing.T) {
 			for _, o := range in.Observed {
 				states = append(states, o.State)
 			}
-			got, plan := planner.CurrentFaultTolerance(w.topology, states), planner.Build(in).Promise.Now
-			if got.Slack != test.quorumMargin || got.String() != plan.String() {
+			got, plan := planner.CurrentFaultTolerance(w.topology, states), planner.Build(in).Goal.Now
+			if got.QuorumMargin != test.quorumMargin || got.String() != plan.String() {
 				t.Errorf("%s, want quorum margin %d; the plan reports: %s", got, test.quorumMargin, plan)
 			}
 		})

@@ -94,7 +94,7 @@ func (ps *planState) describeUnfinishedImport() string {
 
 func (ps *planState) describeRequiredBackup() string {
 	maxAge, isAssumed := ps.Topology.Spec.Rollout.MaxBackupAge(), ps.Backup.Problem != "" && slices.Contains(ps.AssumeSafe, checkBackup)
-	if maxAge == 0 || !ps.Backup.Asked || isAssumed {
+	if maxAge == 0 || !ps.Backup.WasQueried || isAssumed {
 		return ""
 	}
 	if message, _ := describeMissingBackup(ps, maxAge); message != "" {

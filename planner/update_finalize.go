@@ -29,7 +29,7 @@ func BuildFinalize(in Input) *Plan {
 			})
 		default:
 			step := ps.finalizeStep("finalize", "finalization was requested")
-			step.Payload.Asked = true
+			step.Payload.IsRequested = true
 			b.chainStep(step)
 		}
 	}})
@@ -84,7 +84,7 @@ func blockAutoFinalization(ps *planState, b *planBuilder) {
 	if ps.Profile.Upgrade.Finalization == nil || !raises || len(ps.outdatedReplicas().update) == 0 {
 		return
 	}
-	for _, obstacle := range ps.Obstacles {
+	for _, obstacle := range ps.UpgradeBlockers {
 		b.addNote("before this upgrade: " + obstacle)
 	}
 	if record := regions.RecordedUpgrade(ps.clusterStates); record != nil && from != "" && semver.Compare("v"+record.From, "v"+from) < 0 {

@@ -32,7 +32,7 @@ func TestRollbackWindowIsDecidedByMajority(t *testing.T) {
 	} {
 		var states []regions.ClusterState
 		for _, r := range test.recorded {
-			states = append(states, regions.ClusterState{Record: regions.StateConfigMap{Upgrade: r}})
+			states = append(states, regions.ClusterState{Stored: regions.StateConfigMap{Upgrade: r}})
 		}
 		got, _ := planner.UnfinalizedUpgrade(topology, states)
 		assert.DeepEqual(t, got, test.want)

@@ -16,7 +16,7 @@ import (
 
 // restartsForFixes is false for the other commands that build the plan of an apply.
 func (ps *planState) restartsForFixes() bool {
-	return ps.comparesConfiguration() && !ps.KeepsDefaults && !ps.GoesBack && !ps.KeepsScripts && ps.Rotation == "" &&
+	return ps.comparesConfiguration() && !ps.KeepsDefaults && !ps.IsRollback && !ps.KeepsScripts && ps.Rotation == "" &&
 		len(ps.Returns) == 0
 }
 
@@ -148,7 +148,7 @@ func (ps *planState) memberToRestartInstead(remaining []dbconfig.Restart) (repli
 // restartsPod reports whether a step restarts more of the replica than its server.
 func (p *Plan) restartsPod(id regions.ReplicaID) bool {
 	return slices.ContainsFunc(p.Steps, func(s Step) bool {
-		return s.Traits().News != regions.ChangeConfiguration && slices.Contains(s.restartedReplicas(), id)
+		return s.Traits().HistoryChange != regions.ChangeConfiguration && slices.Contains(s.restartedReplicas(), id)
 	})
 }
 

@@ -42,7 +42,7 @@ func addImageChecks(ps *planState, b *planBuilder, needsCheck func(*pool) bool) 
 				ID: s.name + "/check-image/" + p.name, Kind: KindHook, Cluster: s.name, Region: s.region,
 				Summary: "Check image " + texts.SafeValue(image) + " in " + s.name,
 				Why:     "runs in a temporary pod, before any replica uses it",
-				Payload: Payload{Hook: HookCheckImage, Pool: p.name, Founds: ps.createsEmptyDatabase()},
+				Payload: Payload{Hook: HookCheckImage, Pool: p.name, Bootstraps: ps.createsEmptyDatabase()},
 			}, b.chainDependencies()...))
 		}
 	}
@@ -53,7 +53,7 @@ func addImageChecks(ps *planState, b *planBuilder, needsCheck func(*pool) bool) 
 
 // createsEmptyDatabase is false for a restore, a recovery, and an installation on retained volumes.
 func (ps *planState) createsEmptyDatabase() bool {
-	if ps.restoreSource != nil || ps.GoesBack {
+	if ps.restoreSource != nil || ps.IsRollback {
 		return false
 	}
 	if ps.Topology.HasDynamicMembership() {

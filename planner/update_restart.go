@@ -13,8 +13,8 @@ import (
 type Restart struct {
 	Cluster string            // empty for all clusters
 	Replica regions.ReplicaID // zero for all replicas of the cluster
-	// Instead abandons an unfinished restart with a different scope.
-	Instead bool
+	// AbandonsPrevious abandons an unfinished restart with a different scope.
+	AbandonsPrevious bool
 }
 
 // Scope returns the selection in the form that the state ConfigMaps record.
@@ -96,7 +96,7 @@ func (r Restart) addSteps(ps *planState, b *planBuilder) {
 func (r Restart) readProgress(ps *planState) restartProgress {
 	progress := restartProgress{Restart: r}
 	for _, s := range ps.clusters {
-		record := s.observation.State.Record.Restart
+		record := s.observation.State.Stored.Restart
 		sameScope := record != nil && record.Scope == r.Scope()
 		progress.started = progress.started || sameScope
 		progress.finished = progress.finished || sameScope && record.Ended
@@ -126,7 +126,7 @@ func (progress *restartProgress) classifyReplicas(ps *planState, s *targetCluste
 		pod, r := FindPod(s.state, id), replica{s.pools[at], id.Ordinal}
 		switch {
 		case progress.finished:
-		case !unrecorded && (pod == nil || !s.state.Record.Restart.NeedsRestart(*pod)):
+		case !unrecorded && (pod == nil || !s.state.Stored.Restart.NeedsRestart(*pod)):
 			progress.done++ // or is restarting now
 		case !r.pool.observe(r.ordinal).IsLive():
 		case progress.omits(r, *pod):

@@ -51,12 +51,12 @@ func (progress *restartProgress) refuseIfUnsafe(ps *planState, b *planBuilder) {
 func (progress *restartProgress) refuseOtherUnfinishedRestart(ps *planState, b *planBuilder) {
 	reported := []string{progress.Scope()}
 	for _, s := range ps.clusters {
-		other := s.state.Record.Restart // nil for an evacuated region, which has no pods to restart
+		other := s.state.Stored.Restart // nil for an evacuated region, which has no pods to restart
 		if other == nil || other.Ended || slices.Contains(reported, other.Scope) || other.Scope != "" && !hasPendingRestarts(s) {
 			continue
 		}
 		reported = append(reported, other.Scope)
-		if progress.Instead {
+		if progress.AbandonsPrevious {
 			b.addNote("abandoning the unfinished `" + restartCommand(other.Scope) + "` (--abandon-previous)")
 			progress.unrecorded = append(progress.unrecorded, s)
 			continue
@@ -84,7 +84,7 @@ func (p *Plan) IsRefusedRegardlessOfOutage() bool {
 // hasPendingRestarts reports whether any replica in the cluster still has to restart. If the earlier run was only waiting for other
 // replicas, restarting those may unblock it.
 func hasPendingRestarts(s *targetCluster) bool {
-	return slices.ContainsFunc(s.state.AllPods(), s.state.Record.Restart.NeedsRestart)
+	return slices.ContainsFunc(s.state.AllPods(), s.state.Stored.Restart.NeedsRestart)
 }
 
 // refuseIncompletePool refuses if replicas are missing that only an apply recreates, or if pods are orphaned.
@@ -147,7 +147,7 @@ func RevisionChangeOnRestart(state regions.ClusterState, id regions.ReplicaID) s
 	switch {
 	case !r.IsLive():
 		return ""
-	case sts == nil || pod.Loose != nil:
+	case sts == nil || pod.Orphaned != nil:
 		return "pod " + id.String() + " has no StatefulSet, so it would not be recreated"
 	case sts.ObservedGeneration < sts.Generation:
 		return fmt.Sprintf("%s: the controller has not processed the latest change to StatefulSet %s yet", id, sts.Name)

@@ -18,7 +18,7 @@ func recordRestartInProgress(w *fakeDeployment, scope, cluster string, pending .
 	for _, ordinal := range pending {
 		record.Pods[fmt.Sprint("bank-", ordinal)] = fmt.Sprint("pod-", ordinal)
 	}
-	w.clusters[cluster].state.Record.Restart = record
+	w.clusters[cluster].state.Stored.Restart = record
 }
 
 func inputWithPodUIDs(w *fakeDeployment) planner.Input {
@@ -60,13 +60,13 @@ func TestBuildRestart(t *testing.T) {
 		{"only some clusters have it on record", steadyState(func(w *fakeDeployment) { recordRestartInProgress(w, "", "usw1") }), all},
 		{"only the record is left to clear", steadyState(func(w *fakeDeployment) {
 			recordRestartInProgress(w, "use1", "use1")
-			w.clusters["use1"].state.Record.Restart.Ended = true
+			w.clusters["use1"].state.Stored.Restart.Ended = true
 		}), cluster},
 		{"something else is not finished", steadyState(func(w *fakeDeployment) { recordRestartInProgress(w, "use1", "use1", 0) }), all},
 		{
 			"something else is given up", steadyState(func(w *fakeDeployment) { recordRestartInProgress(w, "use1/bank-2", "use1", 2) }),
 			planner.Restart{
-				Cluster: "euw1", Instead: true,
+				Cluster: "euw1", AbandonsPrevious: true,
 			},
 		},
 		{"not installed", newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "A"), all},
@@ -86,7 +86,7 @@ func TestBuildRestart(t *testing.T) {
 		{"an evacuated one", markEvacuated(steadyState(put("use1/bank", "replicas=0 pods=.,.,.")), "use1", time.Time{}), cluster},
 		{"paused", steadyState(func(w *fakeDeployment) {
 			for _, c := range w.clusters {
-				c.state.Record.Control.Pause = &regions.Pause{On: true, By: "ann", At: time.Unix(1, 0)}
+				c.state.Stored.Control.Pause = &regions.Pause{On: true, By: "ann", At: time.Unix(1, 0)}
 			}
 		}), one},
 		{"a replica that is yet to be added", steadyState(func(*fakeDeployment) {}), planner.Restart{

@@ -65,7 +65,7 @@ func (all *BackupRecords) UnmarshalJSON(data []byte) error {
 func RecordedBackups(states []ClusterState, databaseID string, now time.Time) BackupRecords {
 	var out BackupRecords
 	for _, s := range states {
-		out = append(out, s.Record.Backups.ofDatabase(databaseID, now)...)
+		out = append(out, s.Stored.Backups.ofDatabase(databaseID, now)...)
 	}
 	slices.SortStableFunc(out, func(a, b BackupRecord) int { return b.At.Compare(a.At) })
 	return out

@@ -55,7 +55,7 @@ func TestLatestQualifyingBackupNeedsMajority(t *testing.T) {
 	} {
 		var states []ClusterState
 		for cluster, backups := range c.recorded {
-			states = append(states, ClusterState{Cluster: cluster, Record: StateConfigMap{Exists: true, Backups: backups}})
+			states = append(states, ClusterState{Cluster: cluster, Stored: StateConfigMap{Exists: true, Backups: backups}})
 		}
 		got := StateQuorum{[]string{"a", "b", "c"}}.LatestQualifyingBackup(states, "one", backupAt(10).At)
 		assert.Check(t, got.Equal(c.want), "%s: got %s, want %s", name, got, c.want)

@@ -62,7 +62,7 @@ func (t *Topology) UsesCertManager() bool { return t.Spec.TLS.Mode == TLSCertMan
 
 // DistributesCertificates reports whether quorate distributes cert-manager's certificates, once all replicas trust their CA.
 func DistributesCertificates(t *Topology) bool {
-	return t.UsesCertManager() && t.Spec.TLS.HandOn == CertDistributionEnabled
+	return t.UsesCertManager() && t.Spec.TLS.Distribution == CertDistributionEnabled
 }
 
 // WritesCertificateSecrets reports whether quorate writes the certificate Secrets that the database pods mount.
@@ -126,8 +126,8 @@ type CertificatesState struct {
 	Chains  map[string]string // PEM certificate chains, by file name without extension
 	// Generation counts the CA rotation phases so far (see package certificates).
 	Generation int
-	// Brought is the current content of a Secret that cert-manager or the user provides; nil if it was not read.
-	Brought *CertificatesState
+	// Provided is the current content of a Secret that cert-manager or the user provides; nil if it was not read.
+	Provided *CertificatesState
 	// Issuing is the reason why cert-manager has not issued a certificate yet, by file; nil if it was not read.
 	Issuing map[string]string
 	// Renewed is the start of validity of cert-manager's latest certificate, by file.
@@ -140,8 +140,8 @@ type CertificatesState struct {
 	BadKeys map[string]string
 	// Unmounted is the reason why the pods do not receive the certificates; empty if they do, or if the Secret was not read.
 	Unmounted string
-	// Gone is true if the mounted Secret is known not to exist.
-	Gone bool
+	// IsMissing is true if the mounted Secret is known not to exist.
+	IsMissing bool
 	// Forbidden is true if the role may not read the mounted Secret.
 	Forbidden bool
 	// OfOthers is true if the certificates in the mounted Secret are known not to be issued by quorate.

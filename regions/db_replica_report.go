@@ -4,10 +4,10 @@ package regions
 // cannot delay or spoil the report of another.
 type ReplicaReport struct {
 	Replica ReplicaID
-	// Serves is set if a read that needs a quorum succeeded. NoLeader is set if the replica itself reports that it has no quorum. If
+	// HasQuorumRead is set if a read that needs a quorum succeeded. NoLeader is set if the replica itself reports that it has no quorum. If
 	// neither is set, Problem says why.
-	Serves, NoLeader bool
-	Problem          string
+	HasQuorumRead, NoLeader bool
+	Problem                 string
 	// Unqueried is set if no command could be run in the pod, so that nothing is known about the replica.
 	Unqueried bool
 	// HasLeader is set if the replica names a leader. That implies a quorum even if reads fail, as they do during a corruption alarm.
@@ -22,7 +22,7 @@ type ReplicaReport struct {
 }
 
 // HasQuorum reports whether the replica is part of a group that has a quorum.
-func (r ReplicaReport) HasQuorum() bool { return r.Serves || r.HasLeader }
+func (r ReplicaReport) HasQuorum() bool { return r.HasQuorumRead || r.HasLeader }
 
 // Responded reports whether the database process is known to be running.
 func (r ReplicaReport) Responded() bool { return r.HasQuorum() || r.NoLeader || r.DatabaseID != "" }

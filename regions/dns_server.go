@@ -18,7 +18,7 @@ const (
 	// CredentialsStateKey is the Secret key of the DNS server's last known state of all clusters. It is not a credential, but is stored
 	// there so that a new pod starts with it.
 	CredentialsStateKey = "state.json"
-	// UnreadDNSCredentials is in ClusterState.NotLooked if reading the credentials Secret is forbidden.
+	// UnreadDNSCredentials is in ClusterState.Forbidden if reading the credentials Secret is forbidden.
 	UnreadDNSCredentials = "the credentials of the name server"
 )
 
@@ -76,7 +76,7 @@ type DNSServerState struct {
 	OwnAccounts bool
 	Exists      bool // its Deployment exists
 	Seen        bool // the controller has observed the latest generation
-	Wanted      int  // desired replicas
+	Desired     int  // desired replicas
 	Updated     int  // replicas with the latest template
 	Total       int  // replicas with any template
 	Ready       int
@@ -109,12 +109,12 @@ func (a *DNSServerState) NotReadyReason() string {
 		return "the Deployment does not exist"
 	case !a.Seen:
 		return "the Deployment has not started rolling out its latest pod template"
-	case a.Updated < a.Wanted:
-		return fmt.Sprintf("%d of %d replicas are updated", a.Updated, a.Wanted)
-	case a.Total > a.Wanted:
+	case a.Updated < a.Desired:
+		return fmt.Sprintf("%d of %d replicas are updated", a.Updated, a.Desired)
+	case a.Total > a.Desired:
 		return "old replicas are pending termination"
-	case a.Ready < a.Wanted:
-		return fmt.Sprintf("%d of %d replicas are ready", a.Ready, a.Wanted)
+	case a.Ready < a.Desired:
+		return fmt.Sprintf("%d of %d replicas are ready", a.Ready, a.Desired)
 	}
 	return ""
 }

@@ -13,10 +13,10 @@ type DrillRecord struct {
 	Lost    string    `json:"lost"`  // the failure domain, such as eu
 	Verdict string    `json:"verdict"`
 	// Least and Most bound the time until all probes succeeded again. Never is true if some probe did not recover.
-	Least time.Duration `json:"least_ns"`
-	Most  time.Duration `json:"most_ns"`
-	Never bool          `json:"never,omitempty"`
-	Aim   time.Duration `json:"aim_ns"`
+	Least     time.Duration `json:"least_ns"`
+	Most      time.Duration `json:"most_ns"`
+	Never     bool          `json:"never,omitempty"`
+	Objective time.Duration `json:"aim_ns"`
 	// WritesLost is set if the drill checked for lost writes.
 	WritesLost *int `json:"writes_lost,omitempty"`
 }
@@ -35,7 +35,7 @@ func AppendDrill(known []DrillRecord, d DrillRecord) []DrillRecord {
 func RecordedDrills(states []ClusterState) []DrillRecord {
 	var out []DrillRecord
 	for _, s := range states {
-		for _, d := range s.Record.Drills {
+		for _, d := range s.Stored.Drills {
 			if !slices.ContainsFunc(out, func(k DrillRecord) bool { return k.Run == d.Run }) {
 				out = append(out, d)
 			}
@@ -48,12 +48,12 @@ func RecordedDrills(states []ClusterState) []DrillRecord {
 // DrillNote holds further details of a drill. It is stored separately, because older versions of quorate drop unknown fields when they
 // rewrite a DrillRecord.
 type DrillNote struct {
-	Run string `json:"run"`
-	Who string `json:"who,omitempty"`
+	Run  string `json:"run"`
+	User string `json:"who,omitempty"`
 	// Gap is the upper bound of the longest downtime of any probe since the failure was injected; 0 if unknown.
-	Gap    time.Duration   `json:"gap_ns,omitempty"`
-	Failed bool            `json:"failed,omitempty"` // at least one probe failed
-	Asked  DrillProbeScope `json:"asked,omitempty"`
+	Gap        time.Duration   `json:"gap_ns,omitempty"`
+	Failed     bool            `json:"failed,omitempty"` // at least one probe failed
+	ProbeScope DrillProbeScope `json:"asked,omitempty"`
 	// Audited is true if the drill checked for lost writes. Acknowledged is the number of acknowledged writes.
 	Audited      bool `json:"audited,omitempty"`
 	Acknowledged int  `json:"acknowledged,omitempty"`
@@ -70,7 +70,7 @@ const (
 
 // AppendDrillNote appends a note to a cluster's list, and drops the oldest beyond the limit.
 func AppendDrillNote(known []DrillNote, n DrillNote) []DrillNote {
-	n.Who = truncateBytes(n.Who, maxFieldBytes)
+	n.User = truncateBytes(n.User, maxFieldBytes)
 	out := append(slices.DeleteFunc(slices.Clone(known), func(k DrillNote) bool { return k.Run == n.Run }), n)
 	return out[max(0, len(out)-maxRecordedDrills):]
 }
@@ -78,8 +78,8 @@ func AppendDrillNote(known []DrillNote, n DrillNote) []DrillNote {
 // FindDrillNote returns a drill's note from any cluster, or the zero value.
 func FindDrillNote(states []ClusterState, run string) DrillNote {
 	for _, s := range states {
-		if at := slices.IndexFunc(s.Record.DrillNotes, func(n DrillNote) bool { return n.Run == run }); at >= 0 {
-			return s.Record.DrillNotes[at]
+		if at := slices.IndexFunc(s.Stored.DrillNotes, func(n DrillNote) bool { return n.Run == run }); at >= 0 {
+			return s.Stored.DrillNotes[at]
 		}
 	}
 	return DrillNote{}

@@ -17,7 +17,7 @@ type RestoreDrills struct {
 type RestoreDrillRecord struct {
 	Run     string    `json:"run"`
 	Began   time.Time `json:"began"`
-	Who     string    `json:"who,omitempty"`
+	User    string    `json:"who,omitempty"`
 	Cluster string    `json:"cluster"`
 	Verdict string    `json:"verdict"`
 	// Problems are the codes of the reasons why it did not pass.
@@ -32,7 +32,7 @@ func (r RestoreDrillRecord) Passed() bool { return r.Verdict == "passed" }
 
 // With adds a drill, and drops the oldest beyond the limit. It keeps the latest one that passed, which an alert needs.
 func (h RestoreDrills) With(d RestoreDrillRecord) RestoreDrills {
-	d.Who = truncateBytes(d.Who, maxFieldBytes)
+	d.User = truncateBytes(d.User, maxFieldBytes)
 	out := append(slices.DeleteFunc(slices.Clone(h.Drills), func(k RestoreDrillRecord) bool { return k.Run == d.Run }), d)
 	slices.SortStableFunc(out, func(a, b RestoreDrillRecord) int { return a.Began.Compare(b.Began) })
 	for len(out) > maxRecordedDrills {
@@ -49,7 +49,7 @@ func (h RestoreDrills) With(d RestoreDrillRecord) RestoreDrills {
 func RecordedRestoreDrills(states []ClusterState) []RestoreDrillRecord {
 	var out []RestoreDrillRecord
 	for _, s := range states {
-		for _, d := range s.Record.RestoreDrills.Drills {
+		for _, d := range s.Stored.RestoreDrills.Drills {
 			if !slices.ContainsFunc(out, func(k RestoreDrillRecord) bool { return k.Run == d.Run }) {
 				out = append(out, d)
 			}

@@ -16,7 +16,7 @@ func TestRestoreDrillsKeepTheLatestThatPassed(t *testing.T) {
 		verdict := map[bool]string{true: "passed", false: "failed"}[n < 5]
 		history = history.With(RestoreDrillRecord{Run: fmt.Sprint(n), Began: time.Unix(int64(n), 0), Verdict: verdict})
 	}
-	known := RecordedRestoreDrills([]ClusterState{{Record: StateConfigMap{RestoreDrills: history}}, {}})
+	known := RecordedRestoreDrills([]ClusterState{{Stored: StateConfigMap{RestoreDrills: history}}, {}})
 	assert.Equal(t, len(known), maxRecordedDrills)
 	assert.Equal(t, known[0].Run+" "+known[len(known)-1].Run, "99 4")
 }

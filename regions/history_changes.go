@@ -192,7 +192,7 @@ func PrependRunChanges(known []RunChanges, run string, changes []Change) []RunCh
 func RecordedChanges(states []ClusterState, run string) []Change {
 	var recorded [][]Change
 	for _, s := range states {
-		for _, known := range s.Record.Changes {
+		for _, known := range s.Stored.Changes {
 			if known.Run == run {
 				recorded = append(recorded, known.Changes)
 			}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"gotest.tools/v3/assert"
-
 )
 
 func TestChangeDescriptionsAreSingleLine(t *testing.T) {
@@ -47,7 +46,7 @@ func TestChangeHistoryIsBounded(t *testing.T) {
 func TestRecordedChangesFollowMajority(t *testing.T) {
 	t.Parallel()
 	state := func(to string) ClusterState {
-		return ClusterState{Record: StateConfigMap{Changes: PrependRunChanges(nil, "run", []Change{{
+		return ClusterState{Stored: StateConfigMap{Changes: PrependRunChanges(nil, "run", []Change{{
 			Kind: ChangeVersion, From: "v1",
 			To: to,
 		}})}}
@@ -67,9 +66,9 @@ func TestLegacyRunChangesComeFromTopologyDiff(t *testing.T) {
 	var state ClusterState
 	var err error
 	for i, topology := range []string{text("v1", "1", 3), text("v2", "1", 3), text("v2", "1", 3), text("v2", "2", 4)} {
-		state.Record.Topologies, err = state.Record.Topologies.WithTopology(topology)
+		state.Stored.Topologies, err = state.Stored.Topologies.WithTopology(topology)
 		assert.NilError(t, err)
-		state.Record.Runs, err = state.Record.Runs.WithRun(RunRecord{
+		state.Stored.Runs, err = state.Stored.Runs.WithRun(RunRecord{
 			ID: fmt.Sprint(i), Started: time.Unix(int64(i), 0), Topology: TopologyID(topology), Outcome: OutcomeDone,
 		})
 		assert.NilError(t, err)

@@ -17,8 +17,8 @@ type KnownRun struct {
 	Changes []Change `json:"-"`
 	// Progress has the stage of each change; nil if not recorded.
 	Progress map[Change]ChangeProgress `json:"-"`
-	// Doubt describes which clusters recorded the run, if a majority does not agree on it (StateQuorum.RecordedRuns).
-	Doubt string `json:"-"`
+	// Unconfirmed describes which clusters recorded the run, if a majority does not agree on it (StateQuorum.RecordedRuns).
+	Unconfirmed string `json:"-"`
 
 	// Denied is true if a majority of clusters have no such run, so it is treated as never having happened.
 	Denied bool `json:"-"`
@@ -27,7 +27,9 @@ type KnownRun struct {
 }
 
 // Succeeded reports whether a majority of clusters recorded that the run finished and updated all replicas.
-func (r KnownRun) Succeeded() bool { return r.Doubt == "" && !r.Unheard && r.RunRecord.succeeded() }
+func (r KnownRun) Succeeded() bool {
+	return r.Unconfirmed == "" && !r.Unheard && r.RunRecord.succeeded()
+}
 
 func compareNewestFirst(a, b KnownRun) int {
 	return cmp.Or(b.Started.Compare(a.Started), cmp.Compare(b.ID, a.ID))
@@ -39,7 +41,7 @@ func KnownRuns(states []ClusterState, now time.Time) ([]KnownRun, error) {
 	var out []KnownRun
 	var problems error
 	for _, s := range states {
-		runs, err := s.Record.Runs.List()
+		runs, err := s.Stored.Runs.List()
 		if err != nil {
 			problems = errors.Join(problems, fmt.Errorf("cluster %s: %w", s.Cluster, err))
 		}
@@ -84,5 +86,5 @@ func (r KnownRun) Elapsed(now time.Time) time.Duration {
 	case r.Alive:
 		return now.Sub(r.Started)
 	}
-	return r.Told.Sub(r.Started)
+	return r.Updated.Sub(r.Started)
 }

@@ -10,15 +10,15 @@ import (
 func quorumOfAllHistories(states []ClusterState) StateQuorum {
 	var v StateQuorum
 	for _, s := range states {
-		if s.Record.Runs != "" {
+		if s.Stored.Runs != "" {
 			v.clusters = append(v.clusters, s.Cluster)
 		}
 	}
 	return v
 }
 
-// RecordedRuns returns the runs, newest first, each as a majority of clusters recorded it. A run without a majority has Doubt set, and
-// must not drive decisions. On error it still returns the readable runs.
+// RecordedRuns returns the runs, newest first, each as a majority of clusters recorded it. A run without a majority has Unconfirmed set,
+// and must not drive decisions. On error it still returns the readable runs.
 func (v StateQuorum) RecordedRuns(states []ClusterState, now time.Time) ([]KnownRun, error) {
 	out, err := KnownRuns(states, now)
 	reports := map[string][]clusterRunReport{}
@@ -27,10 +27,10 @@ func (v StateQuorum) RecordedRuns(states []ClusterState, now time.Time) ([]Known
 		if !slices.Contains(v.clusters, s.Cluster) {
 			continue
 		}
-		if s.Record.Exists {
+		if s.Stored.Exists {
 			responders = append(responders, s.Cluster)
 		}
-		runs, _ := s.Record.Runs.List() // corrupt entries are already in err
+		runs, _ := s.Stored.Runs.List() // corrupt entries are already in err
 		for _, run := range runs {
 			reports[run.ID] = append(reports[run.ID], clusterRunReport{s.Cluster, run})
 		}
@@ -45,7 +45,7 @@ func (v StateQuorum) RecordedRuns(states []ClusterState, now time.Time) ([]Known
 // confirmedRuns returns the runs that a majority of clusters agree on.
 func (v StateQuorum) confirmedRuns(states []ClusterState, now time.Time) []KnownRun {
 	runs, _ := v.RecordedRuns(states, now) // corrupt entries are skipped
-	return slices.DeleteFunc(runs, func(r KnownRun) bool { return r.Doubt != "" })
+	return slices.DeleteFunc(runs, func(r KnownRun) bool { return r.Unconfirmed != "" })
 }
 
 // clusterRunReport is one cluster's entry for a run.
@@ -69,26 +69,28 @@ func (v StateQuorum) resolveRunByMajority(r *KnownRun, reports []clusterRunRepor
 	if !v.IsMajority(by) {
 		slices.Sort(by)
 		r.Denied = v.IsMajority(slices.DeleteFunc(slices.Clone(responders), func(c string) bool { return slices.Contains(by, c) }))
-		r.Doubt = "it is not recorded in a majority of clusters"
+		r.Unconfirmed = "it is not recorded in a majority of clusters"
 		if len(by) > 0 {
-			r.Doubt = "it is recorded only in " + strings.Join(by, ", ")
+			r.Unconfirmed = "it is recorded only in " + strings.Join(by, ", ")
 		}
 		return
 	}
 	merged := r.RunRecord
 	r.RunRecord = run
-	r.Told, r.Done, r.Step = merged.Told, merged.Done, merged.Step
+	r.Updated, r.Done, r.Step = merged.Updated, merged.Done, merged.Step
 	end, by := agree(func(a, b RunRecord) bool {
-		return isSameRun(a, run) && isSameRun(b, run) && a.Outcome == b.Outcome && a.Untried == b.Untried
+		return isSameRun(a, run) && isSameRun(b, run) && a.Outcome == b.Outcome && a.IsIncomplete == b.IsIncomplete
 	})
 	if !v.IsMajority(by) { // no majority has recorded the outcome yet
 		end, r.Unheard = merged, true
 	}
-	r.Ended, r.Outcome, r.Reason, r.Silence, r.Untried = end.Ended, end.Outcome, end.Reason, end.Silence, end.Untried
+	r.Ended, r.Outcome, r.Reason, r.WasUnreachable, r.IsIncomplete = end.Ended, end.Outcome, end.Reason, end.WasUnreachable,
+		end.IsIncomplete
 }
 
 // isSameRun reports whether two entries describe the same run, ignoring its progress.
 func isSameRun(a, b RunRecord) bool {
-	return a.ID == b.ID && a.Started.Equal(b.Started) && a.Topology == b.Topology && a.Sets == b.Sets && a.TakesBack == b.TakesBack &&
+	return a.ID == b.ID && a.Started.Equal(b.Started) && a.Topology == b.Topology && a.StatefulSetsDigest == b.StatefulSetsDigest &&
+		a.Reverts == b.Reverts &&
 		a.Before == b.Before
 }

@@ -53,7 +53,7 @@ func PrependRunProgress(known []RunChanges, run string, changes []Change, progre
 func recordedProgress(states []ClusterState, run string, changes []Change) map[Change]ChangeProgress {
 	var out map[Change]ChangeProgress
 	for _, s := range states {
-		for _, known := range s.Record.Changes {
+		for _, known := range s.Stored.Changes {
 			if known.Run != run || len(known.Progress) != len(changes) || !slices.Equal(known.Changes, changes) {
 				continue
 			}

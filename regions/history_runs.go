@@ -13,40 +13,42 @@ import (
 // RunRecord is the stored summary of one run. It must contain no secrets, because it is kept in a ConfigMap.
 type RunRecord struct {
 	ID      string    `json:"id"`
-	Who     string    `json:"who,omitempty"`     // user@host
+	User    string    `json:"who,omitempty"`     // user@host
 	Command string    `json:"command,omitempty"` // without its arguments, such as quorate apply
 	Version string    `json:"version,omitempty"` // of quorate
 	Plan    string    `json:"plan,omitempty"`    // its digest
 	Summary string    `json:"summary,omitempty"` // one line about the plan
 	Started time.Time `json:"started"`
-	Told    time.Time `json:"told"`           // when the run last wrote this entry
+	Updated time.Time `json:"told"`           // when the run last wrote this entry
 	Steps   int       `json:"steps"`          // in the plan
 	Done    int       `json:"done"`           // completed steps, including no-ops
 	Step    string    `json:"step,omitempty"` // the last step that started
 	Ended   time.Time `json:"ended,omitzero"`
 	Outcome Outcome   `json:"outcome,omitempty"`
 	Reason  string    `json:"reason,omitempty"` // why it failed
-	// Silence is true if the run failed because a cluster was unreachable, which says nothing about the change itself.
-	Silence bool `json:"silence,omitempty"`
+	// WasUnreachable is true if the run failed because a cluster was unreachable, which says nothing about the change itself.
+	WasUnreachable bool `json:"silence,omitempty"`
 	// Topology is the ID of the run's target topology (TopologyID). Sets is a digest of the StatefulSets rendered from it, without their
 	// replica counts, and of its database configuration.
-	Topology string `json:"topology,omitempty"`
-	Sets     string `json:"sets,omitempty"`
-	// TakesBack is the digest of the StatefulSets that a rollback reverts; empty for other runs.
-	TakesBack string `json:"takes_back,omitempty"`
-	// Untried is true if the run finished with replicas still to update, because a cluster was unreachable. Sets is then not known to
+	Topology           string `json:"topology,omitempty"`
+	StatefulSetsDigest string `json:"sets,omitempty"`
+	// Reverts is the digest of the StatefulSets that a rollback reverts; empty for other runs.
+	Reverts string `json:"takes_back,omitempty"`
+	// IsIncomplete is true if the run finished with replicas still to update, because a cluster was unreachable. Sets is then not known to
 	// work.
-	Untried bool `json:"untried,omitempty"`
+	IsIncomplete bool `json:"untried,omitempty"`
 	// Before is the earlier run whose pod templates all replicas had when this run began. It is the target of an automatic rollback, and
 	// empty if there is to be none.
 	Before string `json:"before,omitempty"`
 }
 
 // succeeded reports whether the run finished and updated all replicas.
-func (r RunRecord) succeeded() bool { return r.Outcome == OutcomeDone && !r.Untried }
+func (r RunRecord) succeeded() bool { return r.Outcome == OutcomeDone && !r.IsIncomplete }
 
 // IsScaleOnlyRollback reports whether the run is a rollback that changes only the StatefulSets' replica counts.
-func (r RunRecord) IsScaleOnlyRollback() bool { return r.TakesBack != "" && r.TakesBack == r.Sets }
+func (r RunRecord) IsScaleOnlyRollback() bool {
+	return r.Reverts != "" && r.Reverts == r.StatefulSetsDigest
+}
 
 // Outcome is how a run finished. It is empty if none was recorded.
 type Outcome string
@@ -62,7 +64,7 @@ const (
 // CompareFreshness orders entries for the same run, most up-to-date first. A cluster that was unreachable for a time has a stale entry.
 func (r RunRecord) CompareFreshness(o RunRecord) int {
 	ended := func(r RunRecord) int { return min(len(r.Outcome), 1) }
-	return cmp.Or(cmp.Compare(ended(o), ended(r)), o.Told.Compare(r.Told), cmp.Compare(o.Done, r.Done))
+	return cmp.Or(cmp.Compare(ended(o), ended(r)), o.Updated.Compare(r.Updated), cmp.Compare(o.Done, r.Done))
 }
 
 // The run history is limited, because a ConfigMap holds at most 1 MiB and every observation reads it.
@@ -123,7 +125,7 @@ func decodeRunEntry(entry json.RawMessage) RunRecord {
 
 func (r RunRecord) withTruncatedFields() RunRecord {
 	for _, text := range []*string{
-		&r.ID, &r.Who, &r.Command, &r.Version, &r.Plan, &r.Summary, &r.Step, &r.Topology, &r.Sets, &r.TakesBack, &r.Before,
+		&r.ID, &r.User, &r.Command, &r.Version, &r.Plan, &r.Summary, &r.Step, &r.Topology, &r.StatefulSetsDigest, &r.Reverts, &r.Before,
 	} {
 		*text = truncateBytes(*text, maxFieldBytes)
 	}

@@ -48,12 +48,12 @@ func runHistoryV1Records() []RunRecord {
 	}
 	return []RunRecord{
 		{
-			ID: "20260302T100000Z-0a1b2c", Who: "ana@laptop", Command: "quorate apply", Version: "v0.1.0", Plan: "sha256:0a1b",
+			ID: "20260302T100000Z-0a1b2c", User: "ana@laptop", Command: "quorate apply", Version: "v0.1.0", Plan: "sha256:0a1b",
 			Summary: "Objects: 0 to create, 3 to update, 0 to delete. Replicas: 9 restart, one at a time.",
-			Started: at(2, 0, 0), Told: at(2, 4, 250), Steps: 31, Done: 12, Step: "use1/partition/bank-1",
+			Started: at(2, 0, 0), Updated: at(2, 4, 250), Steps: 31, Done: 12, Step: "use1/partition/bank-1",
 		},
 		{
-			ID: "20260301T100000Z-3d4e5f", Who: "ci@runner", Command: "quorate scale", Started: at(1, 0, 0), Told: at(1, 1, 0),
+			ID: "20260301T100000Z-3d4e5f", User: "ci@runner", Command: "quorate scale", Started: at(1, 0, 0), Updated: at(1, 1, 0),
 			Steps: 4, Done: 2, Ended: at(1, 1, 0), Outcome: OutcomeFailed, Reason: "disk full",
 		},
 	}
@@ -123,7 +123,7 @@ func TestRunHistoryIsBounded(t *testing.T) {
 		var err error
 		for i := range 2 * maxRecordedRuns {
 			run := RunRecord{
-				Who: text, Command: text, Version: text, Plan: text, Summary: text, Step: text, Reason: text, ID: fmt.Sprint(i),
+				User: text, Command: text, Version: text, Plan: text, Summary: text, Step: text, Reason: text, ID: fmt.Sprint(i),
 			}
 			runs, err = runs.WithRun(run)
 			assert.NilError(t, err)
@@ -145,11 +145,11 @@ func TestFreshestRunRecordSortsFirst(t *testing.T) {
 	t.Parallel()
 	at := func(second int) time.Time { return time.Date(2026, 3, 1, 10, 0, second, 0, time.UTC) }
 	inOrder := []RunRecord{
-		{Told: at(3), Outcome: OutcomeDone},
-		{Told: at(2), Outcome: OutcomeFailed},
-		{Told: at(9), Done: 1},
-		{Told: at(8), Done: 2},
-		{Told: at(8), Done: 1},
+		{Updated: at(3), Outcome: OutcomeDone},
+		{Updated: at(2), Outcome: OutcomeFailed},
+		{Updated: at(9), Done: 1},
+		{Updated: at(8), Done: 2},
+		{Updated: at(8), Done: 1},
 	}
 	shuffled := []RunRecord{inOrder[3], inOrder[1], inOrder[4], inOrder[0], inOrder[2]}
 	slices.SortFunc(shuffled, RunRecord.CompareFreshness)
@@ -161,7 +161,7 @@ func FuzzRuns(f *testing.F) {
 	f.Add(runHistoryV1JSON, "who")
 	f.Add(`{"format_version":"1.1","runs":[{"id":"c"},{}]}`, "\xff")
 	f.Fuzz(func(t *testing.T, document, text string) {
-		runs, err := RunHistory(document).WithRun(RunRecord{ID: "c", Who: text, Reason: text})
+		runs, err := RunHistory(document).WithRun(RunRecord{ID: "c", User: text, Reason: text})
 		if err != nil {
 			if string(runs) != document {
 				t.Fatalf("%q became %q beside %v", document, runs, err)
@@ -169,9 +169,10 @@ func FuzzRuns(f *testing.F) {
 			return
 		}
 		list, _ := runs.List()
-		if len(list) == 0 || list[0].ID != "c" || len(list[0].Who) > maxFieldBytes || slices.ContainsFunc(list[1:], func(r RunRecord) bool {
-			return r.ID == "c"
-		}) {
+		if len(list) == 0 || list[0].ID != "c" || len(list[0].User) > maxFieldBytes ||
+			slices.ContainsFunc(list[1:], func(r RunRecord) bool {
+				return r.ID == "c"
+			}) {
 			t.Fatalf("%q gives %+v", document, list)
 		}
 	})

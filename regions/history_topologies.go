@@ -170,8 +170,8 @@ func (t TopologyHistory) findText(id string, isValid func(topologyEntry) bool) s
 func majorityRedactedText(states []ClusterState, id string) string {
 	var texts []string
 	for _, s := range states {
-		if s.Record.Topologies != "" {
-			texts = append(texts, s.Record.Topologies.findText(id, topologyEntry.redactedDigestMatches))
+		if s.Stored.Topologies != "" {
+			texts = append(texts, s.Stored.Topologies.findText(id, topologyEntry.redactedDigestMatches))
 		}
 	}
 	if text, times := mostCommon(texts, func(a, b string) bool { return a == b }); 2*times > len(texts) {

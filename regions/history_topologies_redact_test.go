@@ -73,7 +73,7 @@ func TestTopologyHistoryRedactsSecrets(t *testing.T) {
 
 		redacted, _, err := RedactSecrets(secret)
 		assert.NilError(t, err)
-		assert.Equal(t, recordedTopologyText([]ClusterState{{Cluster: "one", Record: StateConfigMap{Topologies: after}}},
+		assert.Equal(t, recordedTopologyText([]ClusterState{{Cluster: "one", Stored: StateConfigMap{Topologies: after}}},
 			sha256Digest(secret)), redacted, name)
 	}
 }
@@ -113,7 +113,7 @@ func TestRedactedLegacyTopologyNeedsMajority(t *testing.T) {
 	} {
 		var states []ClusterState
 		for _, k := range c.kept {
-			states = append(states, ClusterState{Record: StateConfigMap{Topologies: k}})
+			states = append(states, ClusterState{Stored: StateConfigMap{Topologies: k}})
 		}
 		assert.Equal(t, recordedTopologyText(states, id), c.want, name)
 	}

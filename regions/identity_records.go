@@ -75,10 +75,10 @@ func (t *Topology) ReplicaIDRanges() ReplicaIDRanges {
 
 // RecordedReplicaIDs returns the IDs that a majority of the state ConfigMaps record (decision 28). New and emptied clusters have no vote.
 func RecordedReplicaIDs(states []ClusterState) ReplicaIDRanges {
-	voters := lists.Filter(states, func(s ClusterState) bool { return len(s.Record.Clusters) > 0 })
+	voters := lists.Filter(states, func(s ClusterState) bool { return len(s.Stored.Clusters) > 0 })
 	counts := map[ReplicaIDRange][]int{} // by the range without its count
 	for _, s := range voters {
-		for _, r := range s.Record.ReplicaIDs.With(nil) { // one vote for each pool
+		for _, r := range s.Stored.ReplicaIDs.With(nil) { // one vote for each pool
 			key := ReplicaIDRange{Cluster: r.Cluster, Pool: r.Pool, Base: r.Base}
 			counts[key] = append(counts[key], r.Count)
 		}

@@ -43,7 +43,7 @@ func (p Pause) Reason() string {
 func ActivePause(states []ClusterState) *Pause {
 	var newest *Pause
 	for _, s := range states {
-		if p := s.Record.Control.Pause; p != nil && (newest == nil || p.At.After(newest.At)) {
+		if p := s.Stored.Control.Pause; p != nil && (newest == nil || p.At.After(newest.At)) {
 			newest = p
 		}
 	}
@@ -55,5 +55,5 @@ func ActivePause(states []ClusterState) *Pause {
 
 // IsRegionApproved reports whether a user has approved the run for a region.
 func IsRegionApproved(states []ClusterState, region, run string) bool {
-	return slices.ContainsFunc(states, func(s ClusterState) bool { return s.Record.Control.Approved[region] == run })
+	return slices.ContainsFunc(states, func(s ClusterState) bool { return s.Stored.Control.Approved[region] == run })
 }

@@ -8,8 +8,8 @@ import (
 // Term is what a cluster's Lease stores besides its holder: the run's epoch and the lock quorum.
 type Term struct {
 	// Epoch increases with every run, so that the writes of a stale run can be fenced. It is 0 if not recorded.
-	Epoch      int        `json:"epoch,omitempty"`
-	Electorate LockQuorum `json:"electorate,omitzero"`
+	Epoch  int        `json:"epoch,omitempty"`
+	Quorum LockQuorum `json:"electorate,omitzero"`
 }
 
 // EpochAnnotation stores the epoch of the last run that fenced a StatefulSet.
@@ -21,10 +21,10 @@ const EpochAnnotation = "quorate.dev/epoch"
 // The set changes in two transitions, like Raft's joint consensus (Ongaro and Ousterhout 2014, §6). The first lists both the new and the
 // previous voters, and a run then needs a majority of each. Once a majority of each has stored it, the second lists only the new voters.
 type LockQuorum struct {
-	Epoch   int      `json:"epoch,omitempty"`   // of the run that set it; 0: not set by a run
-	Version int      `json:"version,omitempty"` // increases with each transition in that run
-	Voters  []string `json:"voters,omitempty"`  // sorted
-	Former  []string `json:"former,omitempty"`  // the previous voters, during joint consensus
+	Epoch          int      `json:"epoch,omitempty"`   // of the run that set it; 0: not set by a run
+	Version        int      `json:"version,omitempty"` // increases with each transition in that run
+	Voters         []string `json:"voters,omitempty"`  // sorted
+	PreviousVoters []string `json:"former,omitempty"`  // the previous voters, during joint consensus
 }
 
 // DeclaredLockVoters returns the sorted clusters that should be in the lock quorum: the first cluster of each region, so that a region
@@ -50,7 +50,7 @@ func (t *Topology) firstClusterPerRegion(counts func(cluster string) bool) []str
 func ObservedTerm(t *Topology, states []ClusterState) Term {
 	var epochs []int
 	for _, s := range states {
-		inCluster := []int{s.Record.Epoch}
+		inCluster := []int{s.Stored.Epoch}
 		if s.Lease != nil && s.Lease.Term != nil {
 			inCluster = append(inCluster, s.Lease.Term.Epoch)
 		}
@@ -59,7 +59,7 @@ func ObservedTerm(t *Topology, states []ClusterState) Term {
 		}
 		epochs = append(epochs, slices.Max(slices.DeleteFunc(append(inCluster, 0), func(n int) bool { return n > maxEpoch })))
 	}
-	return Term{Epoch: LatestEpoch(epochs), Electorate: NewestLockQuorum(t, states)}
+	return Term{Epoch: LatestEpoch(epochs), Quorum: NewestLockQuorum(t, states)}
 }
 
 // NewestLockQuorum returns the newest lock quorum in any Lease, without verifying it (see ObservedLockQuorum). If no run has set one, it
@@ -68,7 +68,7 @@ func NewestLockQuorum(t *Topology, states []ClusterState) LockQuorum {
 	newest := LockQuorum{}
 	for _, s := range states {
 		if s.Lease != nil && s.Lease.Term != nil {
-			newest = newest.Newer(s.Lease.Term.Electorate)
+			newest = newest.Newer(s.Lease.Term.Quorum)
 		}
 	}
 	if newest.Epoch > 0 {
@@ -76,7 +76,7 @@ func NewestLockQuorum(t *Topology, states []ClusterState) LockQuorum {
 	}
 	recorded := map[string]bool{}
 	for _, s := range states {
-		for cluster := range s.Record.Clusters {
+		for cluster := range s.Stored.Clusters {
 			recorded[cluster] = true
 		}
 	}
@@ -101,7 +101,7 @@ func (e LockQuorum) WithEpoch(epoch int) LockQuorum {
 // HasMajority reports whether the clusters for which has returns true are a majority of the voters and, during joint consensus, of the
 // previous voters.
 func (e LockQuorum) HasMajority(has func(cluster string) bool) bool {
-	return isMajority(e.Voters, has) && (len(e.Former) == 0 || isMajority(e.Former, has))
+	return isMajority(e.Voters, has) && (len(e.PreviousVoters) == 0 || isMajority(e.PreviousVoters, has))
 }
 
 // MajoritySize returns the number of voters that a run needs.
@@ -121,17 +121,17 @@ func isMajority(voters []string, has func(string) bool) bool {
 func (e LockQuorum) WithoutClusters(clusters []string) LockQuorum {
 	gone := func(cluster string) bool { return slices.Contains(clusters, cluster) }
 	e.Voters = slices.DeleteFunc(slices.Clone(e.Voters), gone)
-	e.Former = slices.DeleteFunc(slices.Clone(e.Former), gone)
+	e.PreviousVoters = slices.DeleteFunc(slices.Clone(e.PreviousVoters), gone)
 	return e
 }
 
 // NextTransition returns the next lock quorum on the way to the given voters. done is true if no transition is needed.
 func (e LockQuorum) NextTransition(voters []string) (next LockQuorum, done bool) {
 	switch {
-	case len(e.Former) > 0:
+	case len(e.PreviousVoters) > 0:
 		return LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: e.Voters}, false // finish the pending change first
 	case slices.Equal(e.Voters, voters):
 		return e, true
 	}
-	return LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters, Former: e.Voters}, false
+	return LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters, PreviousVoters: e.Voters}, false
 }

@@ -9,8 +9,8 @@ import (
 // can change its Lease, so a single Lease never makes the lock easier to acquire, and rarely makes it harder.
 type EffectiveLockQuorum struct {
 	LockQuorum
-	// Beside is a second lock quorum in which a majority is also needed, if any.
-	Beside *LockQuorum
+	// Second is a second lock quorum in which a majority is also needed, if any.
+	Second *LockQuorum
 	// Open is true if it is unknown which of the two is correct. A run with a majority of both may continue, but must not change the
 	// voters.
 	Open bool
@@ -40,12 +40,12 @@ func ResolveLockQuorum(declared []string, byLease map[string]LockQuorum) Effecti
 	case rest.sameVoters(newest):
 		return EffectiveLockQuorum{LockQuorum: newest}
 	case rest.Epoch == 0:
-		return EffectiveLockQuorum{LockQuorum: newest, Beside: &fromTopology, By: by}
+		return EffectiveLockQuorum{LockQuorum: newest, Second: &fromTopology, By: by}
 	}
 	mayKnow := func(cluster string) bool { _, wasRead := others[cluster]; return !wasRead }
-	if isMajority(rest.Voters, mayKnow) || isMajority(rest.Former, mayKnow) || !rest.sameVoters(fromTopology) &&
+	if isMajority(rest.Voters, mayKnow) || isMajority(rest.PreviousVoters, mayKnow) || !rest.sameVoters(fromTopology) &&
 		!isNewestCorroborated(others) {
-		return EffectiveLockQuorum{LockQuorum: newest, Beside: &rest, Open: true, By: by}
+		return EffectiveLockQuorum{LockQuorum: newest, Second: &rest, Open: true, By: by}
 	}
 	return ResolveLockQuorum(declared, others)
 }
@@ -56,7 +56,7 @@ func ObservedLockQuorum(t *Topology, states []ClusterState) EffectiveLockQuorum 
 	for _, s := range states {
 		byLease[s.Cluster] = LockQuorum{}
 		if s.Lease != nil && s.Lease.Term != nil {
-			byLease[s.Cluster] = s.Lease.Term.Electorate
+			byLease[s.Cluster] = s.Lease.Term.Quorum
 		}
 	}
 	return ResolveLockQuorumOrRecorded(t, byLease, NewestLockQuorum(t, states))
@@ -69,7 +69,7 @@ func ResolveLockQuorumOrRecorded(t *Topology, byLease map[string]LockQuorum, rec
 	if newest, _ := newestInLeases(byLease); newest.Epoch > 0 || len(recorded.Voters) == 0 || recorded.sameVoters(declared) {
 		return ResolveLockQuorum(declared.Voters, byLease)
 	}
-	return EffectiveLockQuorum{LockQuorum: recorded, Beside: &declared}
+	return EffectiveLockQuorum{LockQuorum: recorded, Second: &declared}
 }
 
 // newestInLeases returns the newest lock quorum, and the first cluster by name whose Lease has it.
@@ -96,7 +96,7 @@ func (e LockQuorum) sameVersion(o LockQuorum) bool {
 }
 
 func (e LockQuorum) sameVoters(o LockQuorum) bool {
-	return slices.Equal(e.Voters, o.Voters) && slices.Equal(e.Former, o.Former)
+	return slices.Equal(e.Voters, o.Voters) && slices.Equal(e.PreviousVoters, o.PreviousVoters)
 }
 
 // HasMajority reports whether the clusters for which has returns true are a majority of every required lock quorum.
@@ -107,8 +107,8 @@ func (s EffectiveLockQuorum) HasMajority(has func(cluster string) bool) bool {
 // UnmetQuorum returns a lock quorum in which those clusters are not a majority, or nil.
 func (s EffectiveLockQuorum) UnmetQuorum(has func(cluster string) bool) *LockQuorum {
 	switch {
-	case s.Beside != nil && !s.Beside.HasMajority(has):
-		return s.Beside
+	case s.Second != nil && !s.Second.HasMajority(has):
+		return s.Second
 	case !s.LockQuorum.HasMajority(has):
 		return &s.LockQuorum
 	}
@@ -118,9 +118,9 @@ func (s EffectiveLockQuorum) UnmetQuorum(has func(cluster string) bool) *LockQuo
 // WithoutClusters removes the clusters that the user has temporarily excluded.
 func (s EffectiveLockQuorum) WithoutClusters(clusters []string) EffectiveLockQuorum {
 	s.LockQuorum = s.LockQuorum.WithoutClusters(clusters)
-	if s.Beside != nil {
-		beside := s.Beside.WithoutClusters(clusters)
-		s.Beside = &beside
+	if s.Second != nil {
+		beside := s.Second.WithoutClusters(clusters)
+		s.Second = &beside
 	}
 	return s
 }

@@ -34,7 +34,7 @@ type lockSimulation struct {
 func newLockSimulation(t *rapid.T, forgedCluster string) *lockSimulation {
 	e := &lockSimulation{t: t, forgedCluster: forgedCluster, names: []string{"a", "b", "c", "d"}, leases: map[string]Term{}}
 	for _, cluster := range e.names {
-		e.leases[cluster] = Term{Epoch: 1, Electorate: LockQuorum{Epoch: 1, Voters: e.names[:3]}}
+		e.leases[cluster] = Term{Epoch: 1, Quorum: LockQuorum{Epoch: 1, Voters: e.names[:3]}}
 	}
 	return e
 }
@@ -51,7 +51,7 @@ func (e *lockSimulation) simulateRuns() {
 		}
 		epoch, reported := 0, map[string]LockQuorum{}
 		for _, cluster := range acquired {
-			reported[cluster] = e.leases[cluster].Electorate
+			reported[cluster] = e.leases[cluster].Quorum
 			epoch = max(epoch, e.leases[cluster].Epoch)
 		}
 		effective := ResolveLockQuorum(wanted, reported)
@@ -82,9 +82,9 @@ func (e *lockSimulation) forgeLease() (voters []string) {
 		Epoch: rapid.IntRange(0, 60).Draw(e.t, "epoch"), Version: rapid.IntRange(1, 3).Draw(e.t, "version"), Voters: some("voters"),
 	}
 	if rapid.Bool().Draw(e.t, "moving") {
-		lie.Former = some("former")
+		lie.PreviousVoters = some("former")
 	}
-	e.leases[e.forgedCluster] = Term{Epoch: e.leases[e.forgedCluster].Epoch, Electorate: lie}
+	e.leases[e.forgedCluster] = Term{Epoch: e.leases[e.forgedCluster].Epoch, Quorum: lie}
 	return lie.Voters
 }
 
@@ -92,9 +92,9 @@ func (e *lockSimulation) forgeLease() (voters []string) {
 // them, the topology must have the same voters too.
 func (e *lockSimulation) assertLockoutJustified(acquired, wanted []string, effective EffectiveLockQuorum) {
 	honest := slices.DeleteFunc(slices.Clone(e.names), func(cluster string) bool { return cluster == e.forgedCluster })
-	first := e.leases[honest[0]].Electorate
+	first := e.leases[honest[0]].Quorum
 	agree := !slices.ContainsFunc(honest, func(cluster string) bool {
-		other := e.leases[cluster].Electorate
+		other := e.leases[cluster].Quorum
 		return !other.sameVoters(first) || !other.sameVersion(first) && !other.sameVoters(LockQuorum{Voters: wanted})
 	})
 	without := first.HasMajority(func(cluster string) bool { return cluster != e.forgedCluster }) // a sole voter always decides
@@ -107,7 +107,7 @@ func (e *lockSimulation) assertLockoutJustified(acquired, wanted []string, effec
 func (e *lockSimulation) onlyForgedLeaseSawChange(acquired []string) bool {
 	return e.forgedCluster != "" && slices.ContainsFunc(e.names, func(cluster string) bool {
 		return cluster != e.forgedCluster && !slices.Contains(acquired,
-			cluster) && !e.lastQuorum.Newer(e.leases[cluster].Electorate).sameVersion(e.lastQuorum.LockQuorum)
+			cluster) && !e.lastQuorum.Newer(e.leases[cluster].Quorum).sameVersion(e.lastQuorum.LockQuorum)
 	})
 }
 
@@ -116,7 +116,7 @@ func (e *lockSimulation) assertOverlapsPreviousRun(acquired []string, effective 
 		return
 	}
 	knows := func(cluster string) bool {
-		return cluster != e.forgedCluster && !e.lastQuorum.Newer(e.leases[cluster].Electorate).sameVersion(e.lastQuorum.LockQuorum)
+		return cluster != e.forgedCluster && !e.lastQuorum.Newer(e.leases[cluster].Quorum).sameVersion(e.lastQuorum.LockQuorum)
 	}
 	if e.forgedCluster == "" || slices.ContainsFunc(acquired, knows) {
 		e.t.Fatalf("%v and %v both have a majority, the latter by %+v: %+v", e.last, acquired, effective, e.leases)
@@ -138,6 +138,6 @@ func (e *lockSimulation) writeQuorumTransitions(acquired, wanted []string, epoch
 	survived, done := write(func(t *Term) { t.Epoch = epoch }), effective.Open
 	for next := effective.LockQuorum.WithEpoch(epoch); survived && !done && next.HasMajority(has); next,
 		done = next.NextTransition(wanted) {
-		survived = write(func(t *Term) { t.Electorate = next })
+		survived = write(func(t *Term) { t.Quorum = next })
 	}
 }

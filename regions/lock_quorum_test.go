@@ -3,12 +3,11 @@ package regions
 import (
 	"slices"
 	"testing"
-
 )
 
 func stateWithLockQuorum(version int, voters, previous []string) ClusterState {
 	return ClusterState{Lease: &LeaseState{Term: &Term{
-		Epoch: version, Electorate: LockQuorum{Epoch: version, Voters: voters, Former: previous},
+		Epoch: version, Quorum: LockQuorum{Epoch: version, Voters: voters, PreviousVoters: previous},
 	}}}
 }
 
@@ -26,11 +25,11 @@ func TestNewestLockQuorum(t *testing.T) {
 		want   []string
 	}{
 		"nothing is known":         {nil, all},
-		"from the state ConfigMap": {[]ClusterState{{Record: StateConfigMap{Clusters: map[string]string{all[0]: "uid"}}}}, all[:1]},
+		"from the state ConfigMap": {[]ClusterState{{Stored: StateConfigMap{Clusters: map[string]string{all[0]: "uid"}}}}, all[:1]},
 		"from a Lease": {
 			[]ClusterState{
 				stateWithLockQuorum(2, []string{"a"}, nil), stateWithLockQuorum(3, []string{"b"}, nil),
-				{Record: StateConfigMap{Clusters: map[string]string{all[0]: "uid"}}},
+				{Stored: StateConfigMap{Clusters: map[string]string{all[0]: "uid"}}},
 			}, []string{"b"},
 		},
 	} {
@@ -41,7 +40,7 @@ func TestNewestLockQuorum(t *testing.T) {
 }
 
 func TestJointQuorumNeedsMajorityOfBothVoterLists(t *testing.T) {
-	joint := LockQuorum{Voters: []string{"c", "d", "e"}, Former: []string{"a", "b", "c"}}
+	joint := LockQuorum{Voters: []string{"c", "d", "e"}, PreviousVoters: []string{"a", "b", "c"}}
 	for _, test := range []struct {
 		held []string
 		want bool

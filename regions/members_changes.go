@@ -27,8 +27,8 @@ type MembershipChange struct {
 
 // MembershipChangeOf returns a replica's recorded change, or nil.
 func (r StateConfigMap) MembershipChangeOf(id ReplicaID) *MembershipChange {
-	if i := slices.IndexFunc(r.Moves, func(m MembershipChange) bool { return m.Replica == id }); i >= 0 {
-		return &r.Moves[i]
+	if i := slices.IndexFunc(r.MembershipChanges, func(m MembershipChange) bool { return m.Replica == id }); i >= 0 {
+		return &r.MembershipChanges[i]
 	}
 	return nil
 }
@@ -36,8 +36,8 @@ func (r StateConfigMap) MembershipChangeOf(id ReplicaID) *MembershipChange {
 // SetMembershipChange records a change, replacing any earlier one for the same replica.
 func (r *StateConfigMap) SetMembershipChange(change MembershipChange) {
 	r.FinishMembershipChange(change.Replica)
-	r.Moves = append(r.Moves, change)
-	slices.SortFunc(r.Moves, func(a, b MembershipChange) int { return a.Replica.Compare(b.Replica) })
+	r.MembershipChanges = append(r.MembershipChanges, change)
+	slices.SortFunc(r.MembershipChanges, func(a, b MembershipChange) int { return a.Replica.Compare(b.Replica) })
 }
 
 // FinishMembershipChange deletes a replica's change. Its PVs stay recorded in Retained, however far the change got.
@@ -45,9 +45,9 @@ func (r *StateConfigMap) FinishMembershipChange(id ReplicaID) {
 	if change := r.MembershipChangeOf(id); change != nil {
 		r.Retained = r.Retained.WithVolumes(change.Disks)
 	}
-	r.Moves = slices.DeleteFunc(slices.Clone(r.Moves), func(m MembershipChange) bool { return m.Replica == id })
-	if len(r.Moves) == 0 {
-		r.Moves = nil
+	r.MembershipChanges = slices.DeleteFunc(slices.Clone(r.MembershipChanges), func(m MembershipChange) bool { return m.Replica == id })
+	if len(r.MembershipChanges) == 0 {
+		r.MembershipChanges = nil
 	}
 }
 
@@ -56,7 +56,7 @@ func (r *StateConfigMap) FinishMembershipChange(id ReplicaID) {
 func PendingMembershipChanges(states ...ClusterState) []MembershipChange {
 	var out []MembershipChange
 	for _, s := range states {
-		for _, m := range s.Record.Moves {
+		for _, m := range s.Stored.MembershipChanges {
 			if !m.Ended && m.Replica.Cluster == s.Cluster && !s.IsReadReplica(m.Replica) {
 				out = append(out, m)
 			}
@@ -79,12 +79,13 @@ type DatabaseMember struct {
 	Started, Live bool
 	// Learner is true if it has no vote yet.
 	Learner bool
-	// Leaving is true while it is being decommissioned. Gone is true once it is permanently removed.
-	Leaving, Gone bool
-	// Corrupt is true if the database has an active corruption alarm for it. The alarm outlasts the member, which is then listed as Gone.
+	// Removing is true while it is being decommissioned. Removed is true once it is permanently removed.
+	Removing, Removed bool
+	// Corrupt is true if the database has an active corruption alarm for it. The alarm outlasts the member, which is then listed as
+	// Removed.
 	Corrupt bool
-	// Holds is the number of data replicas on it, if the database reports that.
-	Holds int
+	// DataCopies is the number of data replicas on it, if the database reports that.
+	DataCopies int
 }
 
 // DatabaseMembers are all members that a database lists.
@@ -92,12 +93,12 @@ type DatabaseMembers []DatabaseMember
 
 // ForReplica returns a replica's members that have not left, in the database's order (newest last).
 func (all DatabaseMembers) ForReplica(id ReplicaID) DatabaseMembers {
-	return slices.DeleteFunc(slices.Clone(all), func(m DatabaseMember) bool { return m.Gone || m.Replica != id })
+	return slices.DeleteFunc(slices.Clone(all), func(m DatabaseMember) bool { return m.Removed || m.Replica != id })
 }
 
 // WithIDs returns the members with these IDs that have not left.
 func (all DatabaseMembers) WithIDs(ids []string) DatabaseMembers {
-	return slices.DeleteFunc(slices.Clone(all), func(m DatabaseMember) bool { return m.Gone || !slices.Contains(ids, m.ID) })
+	return slices.DeleteFunc(slices.Clone(all), func(m DatabaseMember) bool { return m.Removed || !slices.Contains(ids, m.ID) })
 }
 
 // IDs returns the members' IDs.
@@ -111,7 +112,7 @@ func (all DatabaseMembers) IDs() []string {
 
 // UnstartedVoters returns the members that vote and have never run.
 func (all DatabaseMembers) UnstartedVoters() DatabaseMembers {
-	return slices.DeleteFunc(slices.Clone(all), func(m DatabaseMember) bool { return m.Gone || m.Started || m.Learner })
+	return slices.DeleteFunc(slices.Clone(all), func(m DatabaseMember) bool { return m.Removed || m.Started || m.Learner })
 }
 
 // MajorityMemberList returns the list that a majority of the answers agree on, ignoring the volatile fields Holds and Live. It returns
@@ -119,7 +120,7 @@ func (all DatabaseMembers) UnstartedVoters() DatabaseMembers {
 func MajorityMemberList(answers []DatabaseMembers) (DatabaseMembers, bool) {
 	list, times := mostCommon(answers, func(a, b DatabaseMembers) bool {
 		return slices.EqualFunc(a, b, func(x, y DatabaseMember) bool {
-			x.Holds, x.Live = y.Holds, y.Live
+			x.DataCopies, x.Live = y.DataCopies, y.Live
 			return x == y
 		})
 	})

@@ -147,7 +147,7 @@ func (s ClusterState) ListedVoters() []ReplicaID {
 	}
 	var out []ReplicaID
 	for _, m := range s.Members {
-		if m.Replica.Cluster == s.Cluster && !m.Gone && !m.Learner {
+		if m.Replica.Cluster == s.Cluster && !m.Removed && !m.Learner {
 			out = append(out, m.Replica)
 		}
 	}

@@ -3,7 +3,6 @@ package regions
 import (
 	"strings"
 	"testing"
-
 )
 
 // parseEtcdTopology parses a static five-member topology across three regions, with the given spec fields.
@@ -79,8 +78,8 @@ func TestStaticClusterHasDataOnceMajorityIsUp(t *testing.T) {
 		"nothing":                 {nil, false},
 		"two of five":             {[]ClusterState{up("a", 2)}, false},
 		"three of five":           {[]ClusterState{up("a", 2), up("b", 1)}, true},
-		"no replica, ID recorded": {[]ClusterState{{Cluster: "a", Record: StateConfigMap{Database: DatabaseRecord{ClusterID: "1"}}}}, true},
-		"no replica, installed":   {[]ClusterState{{Cluster: "a", Record: StateConfigMap{Database: DatabaseRecord{Installed: "r"}}}}, true},
+		"no replica, ID recorded": {[]ClusterState{{Cluster: "a", Stored: StateConfigMap{Database: DatabaseRecord{ClusterID: "1"}}}}, true},
+		"no replica, installed":   {[]ClusterState{{Cluster: "a", Stored: StateConfigMap{Database: DatabaseRecord{Installed: "r"}}}}, true},
 	}
 	for name, test := range tests {
 		if got := DatabaseHasData(top, test.states); got != test.want {
@@ -105,7 +104,7 @@ func TestLiveLayoutOfStaticCluster(t *testing.T) {
 		t.Errorf("%d members: %v", n, layout.Members)
 	}
 	down := map[ReplicaID]bool{{Cluster: "b", Pool: "kv", Ordinal: 1}: true, {Cluster: "c", Pool: "kv"}: true}
-	if e := layout.FaultTolerance(down); e.Slack != 0 || !e.HasQuorum() {
+	if e := layout.FaultTolerance(down); e.QuorumMargin != 0 || !e.HasQuorum() {
 		t.Errorf("with two of five never created: %s", e)
 	}
 	top.Spec.Profile = "generic"

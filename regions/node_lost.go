@@ -40,7 +40,7 @@ const (
 // node that no longer exists; see LostVolumeReason for its volumes.
 func FindLostNode(state ClusterState, id ReplicaID) *LostNode {
 	name, volume := "", VolumeMovable
-	for _, c := range state.Claims {
+	for _, c := range state.PVCs {
 		switch {
 		case !IsPVCOfReplica(state, c, id), c.Volume == "", c.IsLost():
 		case c.OnlyNode != "":

@@ -24,7 +24,7 @@ type NodeState struct {
 // IsSchedulable reports whether new pods can be scheduled on the node, now or once it is ready.
 func (n NodeState) IsSchedulable() bool { return !n.Cordoned && !n.Leaving }
 
-// Entries of ClusterState.NotLooked that affect schedulability.
+// Entries of ClusterState.Forbidden that affect schedulability.
 const (
 	UnreadNodes = "nodes"
 	// UnreadPVAffinity means that the PVs' node affinity was needed, but reading PVs is forbidden.

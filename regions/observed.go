@@ -25,19 +25,19 @@ type ClusterState struct {
 	Pools []string
 	// ReadPool is the one of them that holds the read replicas, or empty if the profile has none.
 	ReadPool string
-	// Ending lists the names of the terminating StatefulSets, sorted.
-	Ending []string
+	// Terminating lists the names of the terminating StatefulSets, sorted.
+	Terminating []string
 	// LooseRevisions are the pools' orphaned ControllerRevisions, oldest first. They remain when a StatefulSet is deleted with
 	// --cascade=orphan.
 	LooseRevisions []Revision
-	Claims         []PVCState       // PVCs, by name
-	Kept           []RetainedVolume // retained PVCs, by name
-	Retained       []RetainedVolume // retained PVs that are not in Kept (AddRetained); only read to list or delete them
+	PVCs           []PVCState       // PVCs, by name
+	RetainedPVCs   []RetainedVolume // retained PVCs, by name
+	Retained       []RetainedVolume // retained PVs that are not in RetainedPVCs (AddRetained); only read to list or delete them
 	Nodes          []NodeState      // by name; empty if listing nodes is forbidden
-	Record         StateConfigMap
+	Stored         StateConfigMap
 	Lease          *LeaseState // nil if no run has acquired it
-	// Authority is the state of the in-cluster DNS server; nil if the topology has none, or if it was not read (as in a watch).
-	Authority *DNSServerState
+	// DNSServer is the state of the in-cluster DNS server; nil if the topology has none, or if it was not read (as in a watch).
+	DNSServer *DNSServerState
 	// Webhook is nil without spec.evictionWebhook, or if it was not read (as in a watch).
 	Webhook *EvictionWebhookState
 	// Proxies is nil without spec.endpoints, or if they were not read (as in a watch).
@@ -59,9 +59,9 @@ type ClusterState struct {
 	// ElsewhereNamespaces are the other namespaces with a state ConfigMap of this deployment, sorted. They show that the topology's
 	// namespace was changed.
 	ElsewhereNamespaces []string
-	// NotLooked describes what could not be read for lack of permissions, sorted, such as UnreadOtherNamespaces or UnreadNodes. Those
+	// Forbidden describes what could not be read for lack of permissions, sorted, such as UnreadOtherNamespaces or UnreadNodes. Those
 	// objects may still exist.
-	NotLooked []string
+	Forbidden []string
 	// ZoneLabelCopy reports whether the API server copies a node's zone label to its pods; empty if not checked or unknown.
 	ZoneCopy ZoneLabelCopy
 	// ZoneCopyUnknown is the reason why that check was inconclusive, if it was.
@@ -80,7 +80,7 @@ const (
 	ZoneNotCopied ZoneLabelCopy = "not copied"
 )
 
-// UnreadOtherNamespaces is in ClusterState.NotLooked if ElsewhereNamespaces could not be determined.
+// UnreadOtherNamespaces is in ClusterState.Forbidden if ElsewhereNamespaces could not be determined.
 const UnreadOtherNamespaces = "records in other namespaces"
 
 // StatefulSetState is one pool's StatefulSet.
@@ -95,8 +95,8 @@ type StatefulSetState struct {
 	Partition          int    // spec.updateStrategy.rollingUpdate.partition; 0 if missing
 	OnDelete           bool   // updateStrategy is OnDelete
 	Parallel           bool   // podManagementPolicy is Parallel
-	TakesClaims        bool   // persistentVolumeClaimRetentionPolicy.whenDeleted is Delete
-	DropsClaims        bool   // persistentVolumeClaimRetentionPolicy.whenScaled is Delete
+	TakesPVCs          bool   // persistentVolumeClaimRetentionPolicy.whenDeleted is Delete
+	DropsPVCs          bool   // persistentVolumeClaimRetentionPolicy.whenScaled is Delete
 	CurrentRevision    string
 	UpdateRevision     string
 	AvailableReplicas  int
@@ -163,8 +163,8 @@ type PodState struct {
 	// CrashExpectedBy is set if the running container has restarted repeatedly without becoming ready. If it is still running at that
 	// time, it has outlived its previous attempt.
 	CrashExpectedBy time.Time
-	// Loose is set if no StatefulSet owns the pod.
-	Loose *OrphanedPod
+	// Orphaned is set if no StatefulSet owns the pod.
+	Orphaned *OrphanedPod
 	// Return is where a serving replica's pod could be scheduled if it were recreated unchanged, and ReturnUpdated the same with the
 	// latest template. They are nil if listing nodes is forbidden, or if the state comes from a watch.
 	Return, ReturnUpdated *Schedulability
@@ -211,7 +211,7 @@ func (p PodState) Running() bool { return p.Phase == "Running" && !p.Terminating
 
 // IsUp reports whether the replica is serving: running, ready, not terminating, and reachable by its DNS name.
 func (p PodState) IsUp() bool {
-	return p.Running() && p.Ready && (p.Loose == nil || p.Loose.IsServing())
+	return p.Running() && p.Ready && (p.Orphaned == nil || p.Orphaned.IsServing())
 }
 
 // PVCState is one PersistentVolumeClaim of a replica.
@@ -308,10 +308,10 @@ type StateConfigMap struct {
 	Trust TrustRecord
 	// Restart has the unfinished restarts, if any.
 	Restart *RestartRecord
-	// Moves are the unfinished membership changes of this cluster's replicas.
-	Moves []MembershipChange
-	// Left are the volumes that were retained under their original PVC names.
-	Left []RetainedVolumeRef
+	// MembershipChanges are the unfinished membership changes of this cluster's replicas.
+	MembershipChanges []MembershipChange
+	// RetainedInPlace are the volumes that were retained under their original PVC names.
+	RetainedInPlace []RetainedVolumeRef
 	// Discarded are the volumes that a run began to delete, under the PVC names that they had then.
 	Discarded []RetainedVolumeRef
 	// Profile is the directory profile whose commands may run in this cluster, if any.

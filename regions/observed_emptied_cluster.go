@@ -14,7 +14,7 @@ func DatabaseHasData(t *Topology, states []ClusterState) bool {
 // LifecycleEvidence returns what the clusters' objects show about the installation. The planner adds what it knows about the rest.
 func LifecycleEvidence(t *Topology, states []ClusterState) (e lifecycle.Evidence) {
 	for _, s := range states {
-		if s.Record.Database.ClusterID != "" || s.Record.Database.Installed != "" {
+		if s.Stored.Database.ClusterID != "" || s.Stored.Database.Installed != "" {
 			return lifecycle.Evidence{IsRecorded: true}
 		}
 		e.Ready += len(lists.Filter(s.MemberPods(), PodState.IsUp))
@@ -41,7 +41,7 @@ func IsClusterEmptied(t *Topology, cluster string, states []ClusterState) bool {
 			empty = s.IsEmpty()
 			continue
 		}
-		recorded = recorded || s.Record.Clusters[cluster] != ""
+		recorded = recorded || s.Stored.Clusters[cluster] != ""
 	}
 	return recorded && empty && DatabaseHasData(t, states)
 }

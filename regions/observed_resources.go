@@ -25,9 +25,9 @@ type ClusterResources struct {
 	Services *addresses.Services
 	// Clock is the API server's clock minus the local one, accurate to within ClockError.
 	Clock, ClockError time.Duration
-	// NotLooked lists what could not be read for lack of permissions, sorted: "nodes", "pods of all namespaces", "storage classes",
+	// Forbidden lists what could not be read for lack of permissions, sorted: "nodes", "pods of all namespaces", "storage classes",
 	// "quotas", "limit ranges".
-	NotLooked []string
+	Forbidden []string
 }
 
 // StorageClass is one storage.k8s.io/v1 StorageClass.
@@ -54,9 +54,6 @@ type NodeHeadroom struct {
 
 // Taint is a taint of a node (core/v1 Taint).
 type Taint struct{ Key, Value, Effect string }
-
-// Ground is an alias of ClusterResources.
-type Ground = ClusterResources
 
 // Quota is one resource of a ResourceQuota: CPU in millicores, everything else in units.
 type Quota struct {

@@ -14,9 +14,9 @@ type OrphanedPod struct {
 	// Lacks lists the labels of its StatefulSet's selector that the pod lacks, as sorted key=value pairs. It is empty if there is no
 	// StatefulSet.
 	Lacks []string
-	// Labels are the pod's labels, and Claims its PVCs, sorted. Both must match for a StatefulSet to adopt the pod.
+	// Labels are the pod's labels, and PVCs its PVCs, sorted. Both must match for a StatefulSet to adopt the pod.
 	Labels map[string]string
-	Claims []string
+	PVCs   []string
 }
 
 // IsServing reports whether the replica can be relied on. A pod that lost a selector label is no longer in its Service, and one with
@@ -28,7 +28,7 @@ func (s ClusterState) OrphanedPods(pool string) []PodState {
 	if slices.ContainsFunc(s.StatefulSets, func(set StatefulSetState) bool { return set.Name == pool }) {
 		return nil
 	}
-	out := lists.Filter(s.Pods, func(pod PodState) bool { return pod.ID.Pool == pool && pod.Loose != nil && !pod.Terminating })
+	out := lists.Filter(s.Pods, func(pod PodState) bool { return pod.ID.Pool == pool && pod.Orphaned != nil && !pod.Terminating })
 	slices.SortFunc(out, func(a, b PodState) int { return a.ID.Compare(b.ID) })
 	return out
 }

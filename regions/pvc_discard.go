@@ -16,17 +16,19 @@ type DeletionRemnants struct {
 
 // Ref returns the volume under its current PVC name.
 func (k RetainedVolume) Ref() RetainedVolumeRef {
-	return RetainedVolumeRef{Replica: k.Replica, Claim: k.Claim, UID: k.UID, Volume: k.Volume, Since: k.Since}
+	return RetainedVolumeRef{Replica: k.Replica, PVC: k.PVC, UID: k.UID, Volume: k.Volume, Since: k.Since}
 }
 
 // Name returns <cluster>/<pvc>, by which users refer to the volume.
-func (k RetainedVolume) Name() string { return k.Replica.Cluster + "/" + k.Claim }
+func (k RetainedVolume) Name() string { return k.Replica.Cluster + "/" + k.PVC }
 
 // UnusedVolumes returns the volumes of a cluster that no replica uses, sorted by PVC name: retained PVCs, retained PVs without a PVC, and
 // volumes whose PVC a run deleted without confirming that the PV is gone.
 func UnusedVolumes(state ClusterState) []RetainedVolume {
-	out := slices.Concat(state.Kept, slices.DeleteFunc(slices.Clone(state.Retained), func(k RetainedVolume) bool { return !k.Unbound }))
-	for _, disk := range state.Record.Discarded {
+	out := slices.Concat(state.RetainedPVCs, slices.DeleteFunc(slices.Clone(state.Retained), func(k RetainedVolume) bool {
+		return !k.Unbound
+	}))
+	for _, disk := range state.Stored.Discarded {
 		listed := func(k RetainedVolume) bool { return k.UID == disk.UID || k.Volume != "" && k.Volume == disk.Volume }
 		if disk.FindPVC(state) == nil && !slices.ContainsFunc(out, listed) {
 			gone := disk.asRetained(state)
@@ -37,7 +39,7 @@ func UnusedVolumes(state ClusterState) []RetainedVolume {
 	for i := range out {
 		out[i].Replica.Cluster = state.Cluster // a cluster's state never refers to another cluster's volumes
 	}
-	slices.SortStableFunc(out, func(a, b RetainedVolume) int { return cmp.Compare(a.Claim, b.Claim) })
+	slices.SortStableFunc(out, func(a, b RetainedVolume) int { return cmp.Compare(a.PVC, b.PVC) })
 	return out
 }
 
@@ -48,9 +50,9 @@ func PartlyRetainedVolumes(state ClusterState) []RetainedVolume {
 	known := UnusedVolumes(state)
 	for _, change := range PendingMembershipChanges(state) {
 		for _, disk := range change.Disks {
-			if !slices.ContainsFunc(known, func(k RetainedVolume) bool { return k.UID == disk.UID || k.Claim == disk.RetainedPVCName() }) {
+			if !slices.ContainsFunc(known, func(k RetainedVolume) bool { return k.UID == disk.UID || k.PVC == disk.RetainedPVCName() }) {
 				half := disk.asRetained(state)
-				half.Left = disk.FindPVC(state) != nil
+				half.HasReplicaName = disk.FindPVC(state) != nil
 				out = append(out, half)
 			}
 		}
@@ -59,9 +61,9 @@ func PartlyRetainedVolumes(state ClusterState) []RetainedVolume {
 }
 
 func (g RetainedVolumeRef) asRetained(state ClusterState) RetainedVolume {
-	disk := RetainedVolume{Claim: g.Claim, UID: g.UID, Replica: g.Replica, Since: g.Since, Volume: g.Volume}
+	disk := RetainedVolume{PVC: g.PVC, UID: g.UID, Replica: g.Replica, Since: g.Since, Volume: g.Volume}
 	disk.Replica.Cluster = state.Cluster
-	_, _, disk.Left = ParsePVCName(g.Claim, []string{g.Replica.Pool})
+	_, _, disk.HasReplicaName = ParsePVCName(g.PVC, []string{g.Replica.Pool})
 	if c := g.FindPVC(state); c != nil {
 		disk.Size, disk.Volume = c.Size, c.Volume
 	}
@@ -84,9 +86,9 @@ func (r *StateConfigMap) RecordVolumeDeletion(disk RetainedVolumeRef) {
 	}
 }
 
-// ForgetDeletedVolume removes a deleted volume from Discarded and Left.
+// ForgetDeletedVolume removes a deleted volume from Discarded and RetainedInPlace.
 func (r *StateConfigMap) ForgetDeletedVolume(disk RetainedVolumeRef) {
-	for _, list := range []*[]RetainedVolumeRef{&r.Discarded, &r.Left} {
+	for _, list := range []*[]RetainedVolumeRef{&r.Discarded, &r.RetainedInPlace} {
 		if *list = slices.DeleteFunc(slices.Clone(*list), func(g RetainedVolumeRef) bool { return g.UID == disk.UID }); len(*list) == 0 {
 			*list = nil
 		}

@@ -54,7 +54,7 @@ func WithVolumeTemplates(sts map[string]any, volumes []VolumeTemplate) map[strin
 		pvc, _ := templates[i].(map[string]any)
 		pvc = withNestedField(pvc, volumes[at].Size, "spec", "resources", "requests", "storage")
 		if own.Class != volumes[at].Class {
-			pvc = withClaimClass(pvc, volumes[at].Class)
+			pvc = withPVCClass(pvc, volumes[at].Class)
 		}
 		templates = slices.Clone(templates)
 		templates[i] = pvc
@@ -137,9 +137,9 @@ const (
 
 // Resize is the status of a PVC whose capacity is below its request.
 type Resize struct {
-	Stage  ResizeStage
-	Since  time.Time // when the stage began; zero if unknown
-	Answer string    // the driver's message
+	Stage   ResizeStage
+	Since   time.Time // when the stage began; zero if unknown
+	Message string    // the driver's message
 }
 
 // VolumeMismatch is how a PVC differs from its template.
@@ -155,18 +155,18 @@ const (
 // Volume is a replica's PVC together with its desired template.
 type Volume struct {
 	Replica ReplicaID
-	Claim   PVCState
+	PVC     PVCState
 	Want    VolumeTemplate
 }
 
 // Mismatch compares the PVC with its template. A capacity that the driver rounded up is no mismatch, and neither is a larger request that
 // could not be fulfilled.
 func (v Volume) Mismatch() VolumeMismatch {
-	want, requested, capacity := QuantityBytes(v.Want.Size), QuantityBytes(v.Claim.Size), QuantityBytes(v.Claim.Capacity)
+	want, requested, capacity := QuantityBytes(v.Want.Size), QuantityBytes(v.PVC.Size), QuantityBytes(v.PVC.Capacity)
 	switch {
-	case v.Want.Class != "" && v.Claim.Class != "" && v.Want.Class != v.Claim.Class:
+	case v.Want.Class != "" && v.PVC.Class != "" && v.Want.Class != v.PVC.Class:
 		return VolumeWrongClass
-	case v.Claim.Capacity == "":
+	case v.PVC.Capacity == "":
 		return ""
 	case capacity < want:
 		return VolumeTooSmall
@@ -178,11 +178,11 @@ func (v Volume) Mismatch() VolumeMismatch {
 
 // RequestsDesiredSize reports whether the PVC already requests the template's size.
 func (v Volume) RequestsDesiredSize() bool {
-	return QuantityBytes(v.Claim.Size) == QuantityBytes(v.Want.Size)
+	return QuantityBytes(v.PVC.Size) == QuantityBytes(v.Want.Size)
 }
 
 // String returns the cluster and PVC name, such as use1/datadir-bank-2.
-func (v Volume) String() string { return v.Replica.Cluster + "/" + texts.SafeValue(v.Claim.Name) }
+func (v Volume) String() string { return v.Replica.Cluster + "/" + texts.SafeValue(v.PVC.Name) }
 
 // PoolVolumes returns the PVCs of a pool's first replicas, by ordinal, without terminating ones.
 func PoolVolumes(state ClusterState, pool string, replicas int, wanted []VolumeTemplate) []Volume {
@@ -191,8 +191,8 @@ func PoolVolumes(state ClusterState, pool string, replicas int, wanted []VolumeT
 		id := ReplicaID{Cluster: state.Cluster, Pool: pool, Ordinal: ordinal}
 		for _, want := range wanted {
 			name := want.Name + "-" + id.Pod()
-			if at := slices.IndexFunc(state.Claims, func(c PVCState) bool { return c.Name == name && !c.Terminating }); at >= 0 {
-				out = append(out, Volume{id, state.Claims[at], want})
+			if at := slices.IndexFunc(state.PVCs, func(c PVCState) bool { return c.Name == name && !c.Terminating }); at >= 0 {
+				out = append(out, Volume{id, state.PVCs[at], want})
 			}
 		}
 	}

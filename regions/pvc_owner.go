@@ -34,7 +34,7 @@ func ParsePVCName(pvcName string, pools []string) (pool string, ordinal int, ok 
 func ReplicasWithPVCs(state ClusterState, pools []string) []ReplicaID {
 	pools = slices.Concat(pools, state.observedPoolNames())
 	var out []ReplicaID
-	for _, c := range state.Claims {
+	for _, c := range state.PVCs {
 		if pool, ordinal, ok := ParsePVCName(c.Name, pools); ok {
 			out = append(out, ReplicaID{Cluster: state.Cluster, Pool: pool, Ordinal: ordinal})
 		}

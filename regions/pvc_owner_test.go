@@ -53,7 +53,7 @@ func TestPVCBelongsToExactlyOnePool(t *testing.T) {
 		if !ok || ordinal != id.Ordinal || len(pool) < len(id.Pool) {
 			t.Fatalf("PVC %s of %s belongs to %s-%d (%v)", claim.Name, id, pool, ordinal, ok)
 		}
-		state := ClusterState{Cluster: "c", Claims: []PVCState{claim}}
+		state := ClusterState{Cluster: "c", PVCs: []PVCState{claim}}
 		for _, p := range pools {
 			state.StatefulSets = append(state.StatefulSets, StatefulSetState{Name: p})
 		}
@@ -75,7 +75,7 @@ func TestIsClusterEmptied(t *testing.T) {
 			Exists: true, Clusters: map[string]string{"a": "uid-a", "b": "uid-b"},
 			Database: DatabaseRecord{Installed: "r1"},
 		}
-		return []ClusterState{{Cluster: "a", Record: one}, {Cluster: "b"}}
+		return []ClusterState{{Cluster: "a", Stored: one}, {Cluster: "b"}}
 	}
 	tests := map[string]struct {
 		edit func(states []ClusterState)
@@ -84,18 +84,18 @@ func TestIsClusterEmptied(t *testing.T) {
 		"nothing left": {func([]ClusterState) {}, true},
 		"a set":        {func(s []ClusterState) { s[1].StatefulSets = []StatefulSetState{{Name: "bank"}} }, false},
 		"a pod":        {func(s []ClusterState) { s[1].Pods = []PodState{{}} }, false},
-		"a volume":     {func(s []ClusterState) { s[1].Claims = []PVCState{{Name: "data-bank-0"}} }, false},
+		"a volume":     {func(s []ClusterState) { s[1].PVCs = []PVCState{{Name: "data-bank-0"}} }, false},
 		"a record": {func(s []ClusterState) {
-			s[1].Record = StateConfigMap{Exists: true, Inventory: []ObjectRef{{Kind: "StatefulSet", Name: "bank"}}}
+			s[1].Stored = StateConfigMap{Exists: true, Inventory: []ObjectRef{{Kind: "StatefulSet", Name: "bank"}}}
 		}, false},
 		"state of a run that created nothing": {func(s []ClusterState) {
-			s[1].Record = StateConfigMap{Exists: true, Database: DatabaseRecord{Unverified: "r2"}}
+			s[1].Stored = StateConfigMap{Exists: true, Database: DatabaseRecord{Unverified: "r2"}}
 		}, true},
-		"unknown to all clusters": {func(s []ClusterState) { delete(s[0].Record.Clusters, "b") }, false},
-		"nothing installed":       {func(s []ClusterState) { s[0].Record.Database = DatabaseRecord{IntentRun: "r1"} }, false},
-		"an initialised one":      {func(s []ClusterState) { s[0].Record.Database = DatabaseRecord{ClusterID: "id"} }, true},
+		"unknown to all clusters": {func(s []ClusterState) { delete(s[0].Stored.Clusters, "b") }, false},
+		"nothing installed":       {func(s []ClusterState) { s[0].Stored.Database = DatabaseRecord{IntentRun: "r1"} }, false},
+		"an initialised one":      {func(s []ClusterState) { s[0].Stored.Database = DatabaseRecord{ClusterID: "id"} }, true},
 		"one that only serves": {func(s []ClusterState) {
-			s[0].Record.Database, s[0].Pods = DatabaseRecord{}, []PodState{{Phase: "Running", Ready: true}}
+			s[0].Stored.Database, s[0].Pods = DatabaseRecord{}, []PodState{{Phase: "Running", Ready: true}}
 		}, true},
 	}
 	for name, tt := range tests {
@@ -117,12 +117,12 @@ func TestLiveLayoutOfEmptiedCluster(t *testing.T) {
 	topology, state := newObservedBankCluster(t)
 	topology.Spec.Regions = topology.Spec.Regions[:2]
 	lost := topology.Spec.Regions[1].Clusters[0]
-	state.Record = StateConfigMap{Exists: true, Clusters: map[string]string{"use1": "u"}, Database: DatabaseRecord{Installed: "r1"}}
+	state.Stored = StateConfigMap{Exists: true, Clusters: map[string]string{"use1": "u"}, Database: DatabaseRecord{Installed: "r1"}}
 	states := []ClusterState{state, {Cluster: lost.Name}}
 	if n := len(LiveLayout(topology, states).Members); n != 3 {
 		t.Errorf("a new region adds members: %d", n)
 	}
-	state.Record.Clusters[lost.Name] = "u2"
+	state.Stored.Clusters[lost.Name] = "u2"
 	if n := len(LiveLayout(topology, states).Members); n != 3+lost.Replicas {
 		t.Errorf("%d members, want %d", n, 3+lost.Replicas)
 	}

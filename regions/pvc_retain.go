@@ -12,7 +12,7 @@ import (
 // PVC with a different name (RetainedPVCName).
 type RetainedVolumeRef struct {
 	Replica ReplicaID `json:"replica"`
-	Claim   string    `json:"claim"`
+	PVC     string    `json:"claim"`
 	UID     string    `json:"uid"`              // of the PVC
 	Volume  string    `json:"volume,omitempty"` // the PV; empty if the PVC is unbound, so there is nothing to retain
 	Since   time.Time `json:"since,omitzero"`
@@ -28,22 +28,22 @@ func (g RetainedVolumeRef) RetainedPVCName() string {
 	if g.Staged {
 		prefix = "staged-"
 	}
-	return prefix + g.Claim + "-v" + uid[max(0, len(uid)-shown):]
+	return prefix + g.PVC + "-v" + uid[max(0, len(uid)-shown):]
 }
 
 // MatchesReplica reports whether the PVC's name belongs to the volume's replica, in one of these pools. The state ConfigMap is untrusted
 // input.
 func (g RetainedVolumeRef) MatchesReplica(pools []string) bool {
-	pool, ordinal, ok := ParsePVCName(g.Claim, pools)
+	pool, ordinal, ok := ParsePVCName(g.PVC, pools)
 	return ok && g.UID != "" && pool == g.Replica.Pool && ordinal == g.Replica.Ordinal
 }
 
 // VolumesToRetain returns a replica's volumes, as they would be released now.
 func VolumesToRetain(state ClusterState, id ReplicaID, now time.Time) []RetainedVolumeRef {
 	var out []RetainedVolumeRef
-	for _, c := range state.Claims {
+	for _, c := range state.PVCs {
 		if IsPVCOfReplica(state, c, id) {
-			out = append(out, RetainedVolumeRef{Replica: id, Claim: c.Name, UID: c.UID, Volume: c.Volume, Since: now})
+			out = append(out, RetainedVolumeRef{Replica: id, PVC: c.Name, UID: c.UID, Volume: c.Volume, Since: now})
 		}
 	}
 	return out
@@ -51,15 +51,15 @@ func VolumesToRetain(state ClusterState, id ReplicaID, now time.Time) []Retained
 
 // FindPVC returns the volume's PVC, or nil if it is gone. It compares the UID, because another PVC may have taken the name.
 func (g RetainedVolumeRef) FindPVC(state ClusterState) *PVCState {
-	if i := slices.IndexFunc(state.Claims, func(c PVCState) bool { return c.Name == g.Claim && c.UID == g.UID }); i >= 0 {
-		return &state.Claims[i]
+	if i := slices.IndexFunc(state.PVCs, func(c PVCState) bool { return c.Name == g.PVC && c.UID == g.UID }); i >= 0 {
+		return &state.PVCs[i]
 	}
 	return nil
 }
 
 // RetainedVolume is a released volume that still exists.
 type RetainedVolume struct {
-	Claim   string
+	PVC     string
 	UID     string
 	Replica ReplicaID // the replica that used it
 	Since   time.Time
@@ -67,8 +67,9 @@ type RetainedVolume struct {
 	Volume  string
 	// Reclaim is the reclaim policy that is restored when the volume is deleted; empty if unknown.
 	Reclaim string
-	// Left is true if the PVC still has the replica's name, because PVs could not be modified. The StatefulSet would start a pod with it.
-	Left bool
+	// HasReplicaName is true if the PVC still has the replica's name, because PVs could not be modified. The StatefulSet would start a pod
+	// with it.
+	HasReplicaName bool
 	// Staged is true for the staging PVC of a restore, which no replica has used.
 	Staged bool
 	// Terminating is true if the PVC is being deleted.
@@ -80,25 +81,25 @@ type RetainedVolume struct {
 	Unverified bool
 }
 
-// MarkRetainedInPlace moves the PVCs that were retained under their original names from Claims to Kept, because their replicas are no
+// MarkRetainedInPlace moves the PVCs that were retained under their original names from PVCs to RetainedPVCs, because their replicas are no
 // longer members. Call it after reading the state ConfigMap.
 func (s *ClusterState) MarkRetainedInPlace() {
-	for _, disk := range slices.Concat(s.Record.Left, s.unusedReadVolumes()) {
+	for _, disk := range slices.Concat(s.Stored.RetainedInPlace, s.unusedReadVolumes()) {
 		c := disk.FindPVC(*s)
 		if c == nil {
 			continue
 		}
-		s.Kept = append(slices.Clone(s.Kept), RetainedVolume{
-			Claim: c.Name, UID: c.UID, Replica: disk.Replica, Since: disk.Since, Size: c.Size, Volume: c.Volume, Left: true,
+		s.RetainedPVCs = append(slices.Clone(s.RetainedPVCs), RetainedVolume{
+			PVC: c.Name, UID: c.UID, Replica: disk.Replica, Since: disk.Since, Size: c.Size, Volume: c.Volume, HasReplicaName: true,
 			Terminating: c.Terminating,
 		})
-		s.Claims = slices.DeleteFunc(slices.Clone(s.Claims), func(c PVCState) bool { return c.Name == disk.Claim })
+		s.PVCs = slices.DeleteFunc(slices.Clone(s.PVCs), func(c PVCState) bool { return c.Name == disk.PVC })
 	}
 }
 
 // LostVolumeReason returns why a replica's pod can never start with its volume again, or "".
 func LostVolumeReason(state ClusterState, id ReplicaID) string {
-	for _, c := range state.Claims {
+	for _, c := range state.PVCs {
 		switch {
 		case !IsPVCOfReplica(state, c, id):
 		case c.IsLost():

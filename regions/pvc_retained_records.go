@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/internal/texts"
 )
 
-// UnreadPVList is in ClusterState.NotLooked if PVs could not be listed: a retained PV that has no PVC was only found if the state
+// UnreadPVList is in ClusterState.Forbidden if PVs could not be listed: a retained PV that has no PVC was only found if the state
 // ConfigMap names it.
 const UnreadPVList = "the list of PersistentVolumes"
 
@@ -29,34 +29,36 @@ func (r *StateConfigMap) ForgetRetainedPV(name string) {
 	}
 }
 
-// UnaccountedRetainedPVs returns the PVs that the state ConfigMap names as possibly retained, and that no entry of Kept accounts for.
+// UnaccountedRetainedPVs returns the PVs that the state ConfigMap names as possibly retained, and that no entry of RetainedPVCs accounts
+// for.
 func (s ClusterState) UnaccountedRetainedPVs() []RetainedVolumeRef {
-	recorded := s.Record.Retained
-	for _, change := range s.Record.Moves {
+	recorded := s.Stored.Retained
+	for _, change := range s.Stored.MembershipChanges {
 		recorded = recorded.WithVolumes(change.Disks)
 	}
 	return slices.DeleteFunc(slices.Clone(recorded), func(g RetainedVolumeRef) bool { return s.hasRetainedPVCFor(g.Volume) })
 }
 
 func (s ClusterState) hasRetainedPVCFor(name string) bool {
-	return slices.ContainsFunc(s.Kept, func(k RetainedVolume) bool { return k.Volume == name })
+	return slices.ContainsFunc(s.RetainedPVCs, func(k RetainedVolume) bool { return k.Volume == name })
 }
 
-// AddRetained adds a retained PV to Retained, unless an entry of Kept accounts for it. disk names its replica's original PVC. While that
-// exists, the entry has its name; afterwards it has the name of the missing retained PVC, because the replica may have a new PVC by then.
+// AddRetained adds a retained PV to Retained, unless an entry of RetainedPVCs accounts for it. disk names its replica's original PVC. While
+// that exists, the entry has its name; afterwards it has the name of the missing retained PVC, because the replica may have a new PVC by
+// then.
 func (s *ClusterState) AddRetained(disk RetainedVolumeRef, size, reclaim string, verified bool) {
 	if s.hasRetainedPVCFor(disk.Volume) {
 		return
 	}
 	found := RetainedVolume{
-		Claim: disk.Claim, UID: disk.UID, Replica: disk.Replica, Since: disk.Since, Size: size, Volume: disk.Volume,
+		PVC: disk.PVC, UID: disk.UID, Replica: disk.Replica, Since: disk.Since, Size: size, Volume: disk.Volume,
 		Reclaim: reclaim, Unverified: !verified, Unbound: true,
 	}
 	found.Replica.Cluster = s.Cluster
 	if claim := disk.FindPVC(*s); claim != nil {
 		found.Size, found.Unbound = claim.Size, false
 	} else if disk.MatchesReplica([]string{disk.Replica.Pool}) {
-		found.Claim = disk.RetainedPVCName()
+		found.PVC = disk.RetainedPVCName()
 	}
 	s.Retained = append(slices.Clone(s.Retained), found)
 }
@@ -83,7 +85,7 @@ func (c ClusterRemovalRecord) UnverifiedVolumes() []RetainedVolume {
 	var out []RetainedVolume
 	for _, disk := range c.Volumes {
 		out = append(out, RetainedVolume{
-			Claim: disk.Claim, Replica: disk.Replica, Since: disk.Since, Volume: disk.Volume,
+			PVC: disk.PVC, Replica: disk.Replica, Since: disk.Since, Volume: disk.Volume,
 			Unverified: true,
 		})
 	}
@@ -104,14 +106,14 @@ func RecordedClusterRemovals(states []ClusterState) (agreed, disputed ClusterRem
 	var all ClusterRemovalRecords
 	records := 0
 	for _, s := range states {
-		all = all.WithClusters(s.Record.Removed...)
-		if len(s.Record.Clusters) > 0 {
+		all = all.WithClusters(s.Stored.Removed...)
+		if len(s.Stored.Clusters) > 0 {
 			records++
 		}
 	}
 	for _, c := range all {
 		back := slices.ContainsFunc(states, func(s ClusterState) bool { return s.UID == c.UID && s.Namespace == c.Namespace })
-		lacks := func(s ClusterState) bool { return !slices.ContainsFunc(s.Record.Removed, c.IsSameCluster) }
+		lacks := func(s ClusterState) bool { return !slices.ContainsFunc(s.Stored.Removed, c.IsSameCluster) }
 		listing := slices.DeleteFunc(slices.Clone(states), lacks)
 		switch {
 		case back || !areDNSLabels(c.Name, c.Namespace):

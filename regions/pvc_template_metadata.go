@@ -22,8 +22,8 @@ func claimClass(pvc map[string]any) string {
 	return name
 }
 
-// withClaimClass returns a copy of a PVC with another StorageClass, in the field or annotation that it uses now.
-func withClaimClass(pvc map[string]any, class string) map[string]any {
+// withPVCClass returns a copy of a PVC with another StorageClass, in the field or annotation that it uses now.
+func withPVCClass(pvc map[string]any, class string) map[string]any {
 	if hasClassAnnotation(pvc) {
 		if pvc = withNestedField(pvc, class, "metadata", "annotations", corev1.BetaStorageClassAnnotation); class != "" {
 			return pvc
@@ -32,8 +32,8 @@ func withClaimClass(pvc map[string]any, class string) map[string]any {
 	return withNestedField(pvc, class, "spec", "storageClassName")
 }
 
-// ClaimTemplatesOf returns the volumeClaimTemplates of a StatefulSet, by name.
-func ClaimTemplatesOf(sts map[string]any) map[string]map[string]any {
+// PVCTemplatesOf returns the volumeClaimTemplates of a StatefulSet, by name.
+func PVCTemplatesOf(sts map[string]any) map[string]map[string]any {
 	out := map[string]map[string]any{}
 	templates, _ := nestedMap(sts, "spec")["volumeClaimTemplates"].([]any)
 	for i, v := range VolumeTemplatesOf(sts) {
@@ -42,11 +42,11 @@ func ClaimTemplatesOf(sts map[string]any) map[string]map[string]any {
 	return out
 }
 
-// WithLiveClaimMetadata returns a StatefulSet whose volumeClaimTemplates have the order, labels and annotations of the live object's.
+// WithLivePVCMetadata returns a StatefulSet whose volumeClaimTemplates have the order, labels and annotations of the live object's.
 // The list is immutable, and Helm charts put their version into it, so these differences would otherwise block every upgrade. The size
 // and the StorageClass do not change. It does not modify its inputs, and returns any other object unchanged.
-func WithLiveClaimMetadata(sts, live map[string]any) map[string]any {
-	own, existing := ClaimTemplatesOf(sts), ClaimTemplatesOf(live)
+func WithLivePVCMetadata(sts, live map[string]any) map[string]any {
+	own, existing := PVCTemplatesOf(sts), PVCTemplatesOf(live)
 	if !IsKind(sts, "StatefulSet") || len(existing) == 0 || len(own) == 0 || len(own) != len(VolumeTemplatesOf(sts)) {
 		return sts
 	}
@@ -80,7 +80,7 @@ func withMetadataOf(pvc, other map[string]any) map[string]any {
 	}
 	out = copyField(out, "spec", "storageClassName")
 	if class := claimClass(pvc); class != claimClass(out) {
-		return withClaimClass(out, class)
+		return withPVCClass(out, class)
 	}
 	return out
 }

@@ -23,5 +23,5 @@ func TerminatingPVCs(state ClusterState, id ReplicaID) []PVCState {
 	if i < 0 || state.Pods[i].Terminating {
 		return nil
 	}
-	return lists.Filter(state.Claims, func(c PVCState) bool { return (c.Terminating || c.IsLost()) && IsPVCOfReplica(state, c, id) })
+	return lists.Filter(state.PVCs, func(c PVCState) bool { return (c.Terminating || c.IsLost()) && IsPVCOfReplica(state, c, id) })
 }

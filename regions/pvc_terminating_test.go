@@ -19,7 +19,7 @@ func TestTerminatingPVCs(t *testing.T) {
 		"there is no pod":        {nil, PVCState{Name: "data-bank-1", Terminating: true}, 0},
 		"its pod is on its way":  {[]PodState{{ID: id, Terminating: true}}, PVCState{Name: "data-bank-1", Terminating: true}, 0},
 	} {
-		state := ClusterState{Cluster: "c", Pods: test.pods, Claims: []PVCState{test.claim}}
+		state := ClusterState{Cluster: "c", Pods: test.pods, PVCs: []PVCState{test.claim}}
 		if got := TerminatingPVCs(state, id); len(got) != test.want {
 			t.Errorf("%s: %+v", name, got)
 		}

@@ -65,11 +65,11 @@ func (s ClusterState) unusedReadVolumes() (out []RetainedVolumeRef) {
 	if s.ReadPool == "" {
 		return nil
 	}
-	for _, c := range s.Claims {
+	for _, c := range s.PVCs {
 		pool, ordinal, _ := ParsePVCName(c.Name, []string{s.ReadPool})
 		if id := (ReplicaID{Cluster: s.Cluster, Pool: pool, Ordinal: ordinal}); s.IsReadReplica(id) {
 			if _, isUsed := ReplicaUsingPVC(s, c.Name); !isUsed {
-				out = append(out, RetainedVolumeRef{Replica: id, Claim: c.Name, UID: c.UID})
+				out = append(out, RetainedVolumeRef{Replica: id, PVC: c.Name, UID: c.UID})
 			}
 		}
 	}

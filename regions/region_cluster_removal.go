@@ -15,12 +15,12 @@ import (
 
 // RemovedCluster is a cluster that was removed from the topology file, but that a majority of state ConfigMaps still list (decision 32).
 type RemovedCluster struct {
-	// Cluster has the fields needed to reach the cluster and name its replicas. It has zero replicas, and Leaves is set.
+	// Cluster has the fields needed to reach the cluster and name its replicas. It has zero replicas, and IsBeingRemoved is set.
 	Cluster Cluster
 	Region  string
 	UID     string
-	// Beside maps the clusters that list it to their UIDs.
-	Beside map[string]string
+	// ListedBy maps the clusters that list it to their UIDs.
+	ListedBy map[string]string
 }
 
 // ClustersMissingFromTopology returns the clusters that a majority of state ConfigMaps list but the topology does not, each with its
@@ -31,10 +31,10 @@ func ClustersMissingFromTopology(t *Topology, states []ClusterState) map[string]
 		if c, _ := t.ClusterByName(s.Cluster); c.HasOnlyReadReplicas() { // it may have missed a removal
 			continue
 		}
-		if len(s.Record.Clusters) > 0 {
+		if len(s.Stored.Clusters) > 0 {
 			records++
 		}
-		for name, uid := range s.Record.Clusters {
+		for name, uid := range s.Stored.Clusters {
 			uidsByName[name] = append(uidsByName[name], uid)
 		}
 	}
@@ -63,13 +63,13 @@ func ClustersToRemove(t *Topology, states []ClusterState, parse ParseFunc) []Rem
 		var candidates []RemovedCluster
 		peers := map[string]string{}
 		for _, s := range states {
-			if s.Record.Clusters[name] != "" {
-				candidates, peers[s.Cluster] = append(candidates, s.Record.Topologies.lastKnownCluster(name, cache, parse)), s.UID
+			if s.Stored.Clusters[name] != "" {
+				candidates, peers[s.Cluster] = append(candidates, s.Stored.Topologies.lastKnownCluster(name, cache, parse)), s.UID
 			}
 		}
 		l, times := mostCommon(candidates, func(a, b RemovedCluster) bool { return reflect.DeepEqual(a, b) })
-		l.UID, l.Beside = dropped[name], peers
-		if 2*times > len(candidates) && l.Cluster.Leaves && l.UID != "" && !l.wasRenamed(t, states) {
+		l.UID, l.ListedBy = dropped[name], peers
+		if 2*times > len(candidates) && l.Cluster.IsBeingRemoved && l.UID != "" && !l.wasRenamed(t, states) {
 			out = append(out, l)
 		}
 	}
@@ -105,7 +105,7 @@ func areDNSLabels(names ...string) bool {
 // WasRegionRecorded reports whether any recorded topology has the region.
 func WasRegionRecorded(states []ClusterState, region string, parse ParseFunc) bool {
 	return slices.ContainsFunc(states, func(s ClusterState) bool {
-		known, _ := s.Record.Topologies.decompress() // ignore corrupt data
+		known, _ := s.Stored.Topologies.decompress() // ignore corrupt data
 		return slices.ContainsFunc(known.entries, func(entry json.RawMessage) bool {
 			previous := parse(decodeTopologyEntry(entry).Text)
 			return previous != nil && slices.ContainsFunc(previous.Spec.Regions, func(r Region) bool { return r.Name == region })
@@ -117,13 +117,13 @@ func WasRegionRecorded(states []ClusterState, region string, parse ParseFunc) bo
 func WasClusterRecorded(states []ClusterState, cluster string, parse ParseFunc) bool {
 	cache := map[string]*Topology{}
 	return slices.ContainsFunc(states, func(s ClusterState) bool {
-		return slices.ContainsFunc(s.Record.Removed, func(r ClusterRemovalRecord) bool { return r.Name == cluster }) ||
-			s.Record.Topologies.lastKnownCluster(cluster, cache, parse).Cluster.Leaves
+		return slices.ContainsFunc(s.Stored.Removed, func(r ClusterRemovalRecord) bool { return r.Name == cluster }) ||
+			s.Stored.Topologies.lastKnownCluster(cluster, cache, parse).Cluster.IsBeingRemoved
 	})
 }
 
 func (c Cluster) markedForRemoval() Cluster {
-	out := Cluster{Name: c.Name, Context: c.Context, Namespace: c.Namespace, Zones: c.Zones, Domain: c.Domain, Leaves: true}
+	out := Cluster{Name: c.Name, Context: c.Context, Namespace: c.Namespace, Zones: c.Zones, Domain: c.Domain, IsBeingRemoved: true}
 	out.ReplicaIDBase, out.ReplicaIDBases = c.ReplicaIDBase, c.ReplicaIDBases // for {id} in the commands that drain its members
 	for pool := range c.Pools {
 		if out.Pools == nil {
@@ -152,10 +152,10 @@ func (l RemovedCluster) OwnershipProblem(state ClusterState) string {
 	if state.IsEmpty() {
 		return ""
 	}
-	for name, uid := range l.Beside {
-		tombstone, _ := state.Record.Tombstones.Find(ClusterState{Cluster: name}) // in a split brain, this side may have removed the other
-		recorded := cmp.Or(state.Record.Clusters[name], tombstone.UID)
-		if state.Record.Clusters[state.Cluster] == l.UID && recorded == uid && recorded != "" {
+	for name, uid := range l.ListedBy {
+		tombstone, _ := state.Stored.Tombstones.Find(ClusterState{Cluster: name}) // in a split brain, this side may have removed the other
+		recorded := cmp.Or(state.Stored.Clusters[name], tombstone.UID)
+		if state.Stored.Clusters[state.Cluster] == l.UID && recorded == uid && recorded != "" {
 			return ""
 		}
 	}
@@ -188,7 +188,7 @@ func WithoutRemovedClusters(t *Topology) *Topology {
 
 // WithoutRemovedClustersFunc returns the topology without the clusters being removed that match shouldDrop, or t itself if none does.
 func WithoutRemovedClustersFunc(t *Topology, shouldDrop func(Cluster) bool) *Topology {
-	return withoutClustersFunc(t, func(c Cluster) bool { return c.Leaves && shouldDrop(c) })
+	return withoutClustersFunc(t, func(c Cluster) bool { return c.IsBeingRemoved && shouldDrop(c) })
 }
 
 // WithoutClusters returns the topology without the named clusters, and without the regions that have no other cluster.
@@ -210,12 +210,12 @@ func withoutClustersFunc(t *Topology, drops func(Cluster) bool) *Topology {
 	return &out
 }
 
-// ClustersBeingRemoved returns the clusters that have Leaves set, in topology order.
+// ClustersBeingRemoved returns the clusters that have IsBeingRemoved set, in topology order.
 func ClustersBeingRemoved(t *Topology) []Cluster {
 	var out []Cluster
 	for _, region := range t.Spec.Regions {
 		for _, c := range region.Clusters {
-			if c.Leaves {
+			if c.IsBeingRemoved {
 				out = append(out, c)
 			}
 		}
@@ -226,18 +226,19 @@ func ClustersBeingRemoved(t *Topology) []Cluster {
 // IsClusterBeingRemoved reports whether a cluster is in the topology only until its removal is complete.
 func IsClusterBeingRemoved(t *Topology, cluster string) bool {
 	c, _ := t.ClusterByName(cluster)
-	return c.Leaves
+	return c.IsBeingRemoved
 }
 
 // remainingVoters returns the voters that the database still lists in a cluster that is being removed and was not observed.
 func remainingVoters(region string, c Cluster, states []ClusterState) []Replica {
 	at := slices.IndexFunc(states, func(s ClusterState) bool { return s.Members != nil })
-	if !c.Leaves || at < 0 {
+	if !c.IsBeingRemoved || at < 0 {
 		return nil
 	}
 	var out []Replica
 	for _, m := range states[at].Members {
-		if r := (Replica{ID: m.Replica, Region: region}); m.Replica.Cluster == c.Name && !m.Gone && !m.Learner && !slices.Contains(out, r) {
+		if r := (Replica{ID: m.Replica, Region: region}); m.Replica.Cluster == c.Name && !m.Removed && !m.Learner &&
+			!slices.Contains(out, r) {
 			out = append(out, r)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
-
 )
 
 const fourClusterTopology = `apiVersion: quorate.dev/v1alpha1
@@ -28,7 +27,7 @@ func topologyWithoutFourthCluster(t *testing.T) (*Topology, []ClusterState) {
 	reduced, _ := Parse([]byte(text), "")
 	var states []ClusterState
 	for _, name := range ClusterNames(reduced) {
-		states = append(states, ClusterState{Cluster: name, UID: "uid-" + name, Record: StateConfigMap{
+		states = append(states, ClusterState{Cluster: name, UID: "uid-" + name, Stored: StateConfigMap{
 			Exists: true, Clusters: map[string]string{"a": "uid-a", "b": "uid-b", "c": "uid-c", "d": "uid-d"},
 			Topologies: newTopologyHistory(t, strings.Replace(fourClusterTopology, "far", "older", 1), fourClusterTopology, text),
 		}})
@@ -48,30 +47,30 @@ func newTopologyHistory(t *testing.T, texts ...string) (out TopologyHistory) {
 
 func TestClustersToRemoveNeedsMajority(t *testing.T) {
 	elsewhere := func(s *ClusterState, to string) {
-		s.Record.Topologies = newTopologyHistory(t, strings.Replace(fourClusterTopology, "far", to, 1))
+		s.Stored.Topologies = newTopologyHistory(t, strings.Replace(fourClusterTopology, "far", to, 1))
 	}
 	for name, tt := range map[string]struct {
 		edit            func(*Topology, []ClusterState)
 		dropped, leaves bool
 	}{
 		"recorded in all clusters": {func(*Topology, []ClusterState) {}, true, true},
-		"one has forgotten it":     {func(_ *Topology, s []ClusterState) { s[0].Record.ForgetCluster("d") }, true, true},
+		"one has forgotten it":     {func(_ *Topology, s []ClusterState) { s[0].Stored.ForgetCluster("d") }, true, true},
 		"most have forgotten it": {
-			func(_ *Topology, s []ClusterState) { s[0].Record.ForgetCluster("d"); s[1].Record.ForgetCluster("d") }, false, false,
+			func(_ *Topology, s []ClusterState) { s[0].Stored.ForgetCluster("d"); s[1].Stored.ForgetCluster("d") }, false, false,
 		},
 		"new state ConfigMaps do not vote": {
-			func(_ *Topology, s []ClusterState) { s[0].Record.Clusters, s[1].Record.Clusters = nil, nil }, true, true,
+			func(_ *Topology, s []ClusterState) { s[0].Stored.Clusters, s[1].Stored.Clusters = nil, nil }, true, true,
 		},
 		"one has another context": {func(_ *Topology, s []ClusterState) { elsewhere(&s[0], "mine") }, true, true},
 		"each has another context": {
 			func(_ *Topology, s []ClusterState) { elsewhere(&s[0], "mine"); elsewhere(&s[1], "yours") }, true, false,
 		},
-		"one has another UID": {func(_ *Topology, s []ClusterState) { s[0].Record.Clusters["d"] = "x" }, true, true},
+		"one has another UID": {func(_ *Topology, s []ClusterState) { s[0].Stored.Clusters["d"] = "x" }, true, true},
 		"each has another UID": {
-			func(_ *Topology, s []ClusterState) { s[0].Record.Clusters["d"], s[1].Record.Clusters["d"] = "x", "y" }, true, false,
+			func(_ *Topology, s []ClusterState) { s[0].Stored.Clusters["d"], s[1].Stored.Clusters["d"] = "x", "y" }, true, false,
 		},
 		"only one records its location": {
-			func(_ *Topology, s []ClusterState) { s[0].Record.Topologies, s[1].Record.Topologies = "", "" }, true, false,
+			func(_ *Topology, s []ClusterState) { s[0].Stored.Topologies, s[1].Stored.Topologies = "", "" }, true, false,
 		},
 		"it has another name": {
 			func(t *Topology, s []ClusterState) {
@@ -94,7 +93,7 @@ func TestClustersToRemoveNeedsMajority(t *testing.T) {
 				assert.Equal(t, l.Region+" "+l.UID, "ra uid-d")
 				assert.DeepEqual(t, l.Cluster, Cluster{
 					Name: "d", Context: "far", Namespace: "money", Pools: map[string]int{"db": 0, "log": 0},
-					Zones: []string{"z1"}, Leaves: true,
+					Zones: []string{"z1"}, IsBeingRemoved: true,
 				})
 			}
 		})
@@ -109,19 +108,19 @@ func TestRemovedClusterMustProveOwnership(t *testing.T) {
 		state  ClusterState
 		usable bool
 	}{
-		"as on record":        {ClusterState{UID: "uid-d", Pods: pods, Record: states[0].Record}, true},
+		"as on record":        {ClusterState{UID: "uid-d", Pods: pods, Stored: states[0].Stored}, true},
 		"empty":               {ClusterState{UID: "uid-d"}, true},
-		"another cluster":     {ClusterState{UID: "uid-x", Pods: pods, Record: states[0].Record}, false},
+		"another cluster":     {ClusterState{UID: "uid-x", Pods: pods, Stored: states[0].Stored}, false},
 		"another, and empty":  {ClusterState{UID: "uid-x"}, false},
 		"pods, and no record": {ClusterState{UID: "uid-d", Pods: pods}, false},
-		"it has removed the others": {ClusterState{UID: "uid-d", Pods: pods, Record: StateConfigMap{
+		"it has removed the others": {ClusterState{UID: "uid-d", Pods: pods, Stored: StateConfigMap{
 			Clusters: map[string]string{"d": "uid-d"}, Tombstones: Tombstones{{Name: "a", UID: "uid-a"}},
 		}}, true},
-		"it has removed another cluster of that name": {ClusterState{UID: "uid-d", Pods: pods, Record: StateConfigMap{
+		"it has removed another cluster of that name": {ClusterState{UID: "uid-d", Pods: pods, Stored: StateConfigMap{
 			Clusters: map[string]string{"d": "uid-d"}, Tombstones: Tombstones{{Name: "a", UID: "uid-other"}},
 		}}, false},
 		"another deployment of that name": {
-			ClusterState{UID: "uid-d", Record: StateConfigMap{Exists: true, Clusters: map[string]string{
+			ClusterState{UID: "uid-d", Stored: StateConfigMap{Exists: true, Clusters: map[string]string{
 				"d": "uid-d",
 				"a": "uid-other",
 			}}}, false,
@@ -135,7 +134,7 @@ func TestRemovedClusterMustProveOwnership(t *testing.T) {
 func TestRemovedClusterHasNoVoteCAOrReplicas(t *testing.T) {
 	reduced, states := topologyWithoutFourthCluster(t)
 	removed := append(ClustersToRemove(reduced, states, ParseRecorded),
-		RemovedCluster{Cluster: Cluster{Name: "e", Leaves: true}, Region: "re"})
+		RemovedCluster{Cluster: Cluster{Name: "e", IsBeingRemoved: true}, Region: "re"})
 	extended := WithRemovedClusters(reduced, removed)
 	assert.DeepEqual(t, ClusterNames(extended), []string{"a", "d", "b", "c", "e"})
 	assert.DeepEqual(t, DeclaredLockVoters(extended), []string{"a", "b", "c"})

@@ -13,8 +13,9 @@ type Evacuation struct {
 	// Until is when the evacuation expires, as that of a drill does; zero means never.
 	Until time.Time `json:"until,omitzero"`
 
-	// Doubt describes which clusters recorded the evacuation, if they are not a majority (StateQuorum.MajorityView). It is never stored.
-	Doubt string `json:"-"`
+	// Unconfirmed describes which clusters recorded the evacuation, if they are not a majority (StateQuorum.MajorityView). It is never
+	// stored.
+	Unconfirmed string `json:"-"`
 }
 
 // voteKey identifies the evacuation when clusters are compared. It is empty if the cluster is not evacuated.

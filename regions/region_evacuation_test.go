@@ -34,9 +34,9 @@ func TestRecordedDrillsAreBoundedAndSorted(t *testing.T) {
 	drill := func(n int) DrillRecord { return DrillRecord{Run: string(rune('a' + n)), Began: time.Unix(int64(n), 0)} }
 	var one, two ClusterState
 	for n := range maxRecordedDrills + 5 {
-		one.Record.Drills = AppendDrill(AppendDrill(one.Record.Drills, drill(n)), drill(n))
+		one.Stored.Drills = AppendDrill(AppendDrill(one.Stored.Drills, drill(n)), drill(n))
 	}
-	two.Record.Drills = AppendDrill(two.Record.Drills, drill(50))
+	two.Stored.Drills = AppendDrill(two.Stored.Drills, drill(50))
 	known := RecordedDrills([]ClusterState{one, two, one})
 	assert.Equal(t, len(known), maxRecordedDrills+1)
 	assert.DeepEqual(t, known[:2], []DrillRecord{drill(50), drill(maxRecordedDrills + 4)})

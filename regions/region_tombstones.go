@@ -45,7 +45,7 @@ func (t Tombstone) Matches(s ClusterState) bool {
 // AsRemovedCluster returns the cluster's configuration, completed from the topologies in its own state ConfigMap.
 func (t Tombstone) AsRemovedCluster(own StateConfigMap, parse ParseFunc) RemovedCluster {
 	c := own.Topologies.lastKnownCluster(t.Name, map[string]*Topology{}, parse).Cluster
-	c.Name, c.Context, c.Namespace, c.Leaves = t.Name, t.Context, t.Namespace, true
+	c.Name, c.Context, c.Namespace, c.IsBeingRemoved = t.Name, t.Context, t.Namespace, true
 	return RemovedCluster{Cluster: c, Region: t.Region, UID: t.UID}
 }
 
@@ -83,7 +83,7 @@ func (t Tombstones) Without(cluster string) Tombstones {
 // If two groups of clusters have removed each other, neither decides, and the result has the tombstones of both.
 func RecordedTombstones(states []ClusterState) Tombstones {
 	voters := lists.Filter(states, func(s ClusterState) bool {
-		return len(s.Record.Clusters) > 0 && (s.Record.Restore == nil || s.Record.Restore.Phase != RestoreFenced)
+		return len(s.Stored.Clusters) > 0 && (s.Stored.Restore == nil || s.Stored.Restore.Phase != RestoreFenced)
 	})
 	agreed := countTombstoneVotes(voters)
 	remaining := agreed.RemainingClusters(voters)
@@ -97,12 +97,12 @@ func RecordedTombstones(states []ClusterState) Tombstones {
 // countTombstoneVotes counts each tombstone among the clusters that its supporters have not removed.
 func countTombstoneVotes(voters []ClusterState) Tombstones {
 	var agreed Tombstones
-	for _, candidate := range lists.FlatMap(voters, func(s ClusterState) []Tombstone { return s.Record.Tombstones }) {
+	for _, candidate := range lists.FlatMap(voters, func(s ClusterState) []Tombstone { return s.Stored.Tombstones }) {
 		if agreed.Has(candidate.Name) || !areDNSLabels(candidate.Name, candidate.Region, candidate.Namespace) {
 			continue
 		}
-		supports := func(s ClusterState) bool { return slices.ContainsFunc(s.Record.Tombstones, candidate.IsSameCluster) }
-		removed := lists.FlatMap(lists.Filter(voters, supports), func(s ClusterState) []Tombstone { return s.Record.Tombstones })
+		supports := func(s ClusterState) bool { return slices.ContainsFunc(s.Stored.Tombstones, candidate.IsSameCluster) }
+		removed := lists.FlatMap(lists.Filter(voters, supports), func(s ClusterState) []Tombstone { return s.Stored.Tombstones })
 		if eligible := Tombstones(removed).RemainingClusters(voters); 2*len(lists.Filter(eligible, supports)) > len(eligible) {
 			agreed = agreed.With(candidate)
 		}

@@ -12,9 +12,9 @@ import (
 // stateWithTombstones returns a cluster of the deployment that lists these tombstones.
 func stateWithTombstones(cluster string, removed ...string) ClusterState {
 	state := ClusterState{Cluster: cluster, UID: "uid-" + cluster, Namespace: "bank"}
-	state.Record = StateConfigMap{Exists: true, Clusters: map[string]string{cluster: state.UID}}
+	state.Stored = StateConfigMap{Exists: true, Clusters: map[string]string{cluster: state.UID}}
 	for _, name := range removed {
-		state.Record.Tombstones = state.Record.Tombstones.With(Tombstone{Name: name, Region: "r", Namespace: "bank", UID: "uid-" + name})
+		state.Stored.Tombstones = state.Stored.Tombstones.With(Tombstone{Name: name, Region: "r", Namespace: "bank", UID: "uid-" + name})
 	}
 	return state
 }
@@ -23,8 +23,8 @@ func TestRecordedTombstones(t *testing.T) {
 	t.Parallel()
 	of := stateWithTombstones
 	renamed, fenced, redirected := of("b"), of("b", "a"), of("b", "x")
-	renamed.Cluster, fenced.Record.Restore = "other", &RestoreRecord{Phase: RestoreFenced}
-	redirected.Record.Tombstones[0].Context = "elsewhere"
+	renamed.Cluster, fenced.Stored.Restore = "other", &RestoreRecord{Phase: RestoreFenced}
+	redirected.Stored.Tombstones[0].Context = "elsewhere"
 	for name, c := range map[string]struct {
 		states []ClusterState
 		want   string

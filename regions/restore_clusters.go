@@ -69,7 +69,8 @@ func ClustersOutside(remaining, file *Topology, states []ClusterState, selects f
 	}
 	for _, c := range file.OrderedClusters() {
 		if remaining.RegionOf(c.Name) == "" {
-			byName[c.Name] = RemovedCluster{Cluster: c.markedForRemoval(), Region: file.RegionOf(c.Name), UID: uids[c.Name], Beside: peers}
+			byName[c.Name] = RemovedCluster{Cluster: c.markedForRemoval(), Region: file.RegionOf(c.Name), UID: uids[c.Name],
+				ListedBy: peers}
 		}
 	}
 	var out []RemovedCluster
@@ -82,12 +83,12 @@ func ClustersOutside(remaining, file *Topology, states []ClusterState, selects f
 
 // removedCluster takes the cluster's StatefulSets from a recorded topology, so that none is overlooked.
 func (t Tombstone) removedCluster(states []ClusterState, peers map[string]string, parse ParseFunc) RemovedCluster {
-	out, cache := RemovedCluster{Region: t.Region, UID: t.UID, Beside: peers}, map[string]*Topology{}
+	out, cache := RemovedCluster{Region: t.Region, UID: t.UID, ListedBy: peers}, map[string]*Topology{}
 	for _, s := range states {
-		if !out.Cluster.Leaves {
-			out.Cluster = s.Record.Topologies.lastKnownCluster(t.Name, cache, parse).Cluster
+		if !out.Cluster.IsBeingRemoved {
+			out.Cluster = s.Stored.Topologies.lastKnownCluster(t.Name, cache, parse).Cluster
 		}
 	}
-	out.Cluster.Name, out.Cluster.Context, out.Cluster.Namespace, out.Cluster.Leaves = t.Name, t.Context, t.Namespace, true
+	out.Cluster.Name, out.Cluster.Context, out.Cluster.Namespace, out.Cluster.IsBeingRemoved = t.Name, t.Context, t.Namespace, true
 	return out
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
-
 )
 
 // Cluster d is recorded with context "far", namespace "money" and two pools, but is not in the file.
@@ -15,8 +14,8 @@ func TestClustersOutside(t *testing.T) {
 	all, none := func(string, string) bool { return true }, func(string, string) bool { return false }
 	tombstone := func(states []ClusterState) {
 		for i := range states {
-			states[i].Record.ForgetCluster("d")
-			states[i].Record.Tombstones = Tombstones{{Name: "d", Region: "ra", Context: "far", Namespace: "money", UID: "uid-d"}}
+			states[i].Stored.ForgetCluster("d")
+			states[i].Stored.Tombstones = Tombstones{{Name: "d", Region: "ra", Context: "far", Namespace: "money", UID: "uid-d"}}
 		}
 	}
 	for name, tt := range map[string]struct {
@@ -28,7 +27,7 @@ func TestClustersOutside(t *testing.T) {
 		"a selected tombstone":    {tombstone, func(_, region string) bool { return region == "ra" }, true},
 		"an unselected tombstone": {tombstone, none, false},
 		"a tombstone in only one cluster": {
-			func(s []ClusterState) { tombstone(s); s[1].Record.Tombstones = nil }, all, false,
+			func(s []ClusterState) { tombstone(s); s[1].Stored.Tombstones = nil }, all, false,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -41,8 +40,8 @@ func TestClustersOutside(t *testing.T) {
 				assert.Equal(t, l.Cluster.Name, []string{"c", "d"}[i])
 				assert.Equal(t, l.Region, []string{"rc", "ra"}[i])
 				assert.Equal(t, l.UID, "uid-"+l.Cluster.Name)
-				assert.Assert(t, l.Cluster.Leaves && l.Cluster.Replicas == 0)
-				assert.DeepEqual(t, l.Beside, map[string]string{"a": "uid-a", "b": "uid-b"})
+				assert.Assert(t, l.Cluster.IsBeingRemoved && l.Cluster.Replicas == 0)
+				assert.DeepEqual(t, l.ListedBy, map[string]string{"a": "uid-a", "b": "uid-b"})
 			}
 			if tt.hasD {
 				assert.Equal(t, got[1].Cluster.Context+"/"+got[1].Cluster.Namespace, "far/money")
@@ -56,7 +55,7 @@ func TestClustersOutside(t *testing.T) {
 func TestClustersOutsideNeedAnAgreedUID(t *testing.T) {
 	t.Parallel()
 	file, states := topologyWithoutFourthCluster(t)
-	states[0].Record.Clusters["c"] = "forged"
+	states[0].Stored.Clusters["c"] = "forged"
 	lost := ClustersOutside(WithoutClusters(file, []string{"c"}), file, states[:2], nil, ParseRecorded)[0]
 	assert.Equal(t, lost.Cluster.Name, "c")
 	for _, uid := range []string{"forged", "uid-c"} {

@@ -50,7 +50,7 @@ func compareRecordedCounts(states []ClusterState, known map[string]map[string]in
 // HasRollbackTarget reports whether `quorate rollback` would find a target after a run with this topology and StatefulSet digest.
 func (v StateQuorum) HasRollbackTarget(states []ClusterState, t *Topology, stsDigest string, now time.Time, parse ParseFunc) bool {
 	const planned = "planned" // matches no real topology ID
-	runs := append([]KnownRun{{RunRecord: RunRecord{Topology: planned, Sets: stsDigest}}}, v.confirmedRuns(states, now)...)
+	runs := append([]KnownRun{{RunRecord: RunRecord{Topology: planned, StatefulSetsDigest: stsDigest}}}, v.confirmedRuns(states, now)...)
 	to, err := lastKnownGoodRun(runs, compareRecordedCounts(states, map[string]map[string]int{planned: ReplicaCounts(t)}, parse))
 	return err == nil && recordedTopologyText(states, to.Topology) != ""
 }

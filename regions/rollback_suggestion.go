@@ -18,8 +18,9 @@ func (v StateQuorum) SuggestRollback(states []ClusterState, stsDigest string, no
 			continue // the run applied no topology
 		}
 		target, err := v.FindRollbackTarget(states, "", now, parse)
-		if last.Outcome != OutcomeFailed || last.Silence || last.TakesBack != "" || err != nil || target.Doubt != "" || target.Worked ||
-			target.To.Sets == stsDigest {
+		if last.Outcome != OutcomeFailed || last.WasUnreachable || last.Reverts != "" || err != nil || target.Unconfirmed != "" ||
+			target.Worked ||
+			target.To.StatefulSetsDigest == stsDigest {
 			return nil, target
 		}
 		return &RollbackSuggestion{Failed: last.ID, To: target.To.ID}, target

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"gotest.tools/v3/assert"
-
 )
 
 func TestRollbackIsSuggestedOnlyAfterFailure(t *testing.T) {
@@ -88,7 +87,7 @@ func (p *historyBuilder) markFailedByUnreachableCluster() {
 	p.t.Helper()
 	runs, err := p.record.Runs.List()
 	assert.NilError(p.t, err)
-	runs[0].Silence = true
+	runs[0].WasUnreachable = true
 	p.record.Runs, err = p.record.Runs.WithRun(runs[0])
 	assert.NilError(p.t, err)
 }
@@ -111,7 +110,7 @@ func TestNoRollbackIsSuggestedAfterUnreachableCluster(t *testing.T) {
 		votes, states := newQuorumWithStates(records...)
 		runs, err := votes.RecordedRuns(states, time.Unix(100, 0))
 		assert.NilError(t, err)
-		assert.Check(t, runs[0].Outcome == OutcomeFailed && runs[0].Silence, name)
+		assert.Check(t, runs[0].Outcome == OutcomeFailed && runs[0].WasUnreachable, name)
 		out, _ := votes.SuggestRollback(states, "of "+imageOfTopology(v(2)), time.Unix(100, 0), ParseRecorded)
 		assert.Check(t, out == nil, name)
 	}

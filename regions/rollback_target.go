@@ -14,10 +14,10 @@ import (
 type RollbackTarget struct {
 	To   KnownRun // an earlier successful run, or the latest run if that is a rollback
 	Text string   // the run's topology
-	// Leaves is the digest of the StatefulSets that the rollback reverts. They must not be re-applied automatically.
-	Leaves string
-	// Doubt describes which clusters recorded the run, if they are not a majority. The user must then confirm the target.
-	Doubt string
+	// Reverts is the digest of the StatefulSets that the rollback reverts. They must not be re-applied automatically.
+	Reverts string
+	// Unconfirmed describes which clusters recorded the run, if they are not a majority. The user must then confirm the target.
+	Unconfirmed string
 	// Begun is true if this run resumes an interrupted one that had recorded this target.
 	Begun bool
 	// Worked is true if a run with the reverted StatefulSets has succeeded before, so they are unlikely to have caused the failure.
@@ -45,7 +45,9 @@ func (v StateQuorum) FindRollbackTarget(states []ClusterState, run string, now t
 		}
 		return target.withRecordedTopology(runs, states)
 	}
-	certain := slices.DeleteFunc(slices.Clone(runs), func(r KnownRun) bool { return r.ID != run && (r.Topology == "" || r.Doubt != "") })
+	certain := slices.DeleteFunc(slices.Clone(runs), func(r KnownRun) bool {
+		return r.ID != run && (r.Topology == "" || r.Unconfirmed != "")
+	})
 	if len(certain) == 0 {
 		return RollbackTarget{}, errNoRollbackTarget
 	}
@@ -63,9 +65,9 @@ func (v StateQuorum) FindRollbackTarget(states []ClusterState, run string, now t
 // clusters. Otherwise it returns errNoRollbackTarget.
 func unconfirmedTargetError(runs []KnownRun, last KnownRun) error {
 	for _, r := range runs {
-		if r.Doubt != "" && r.Topology != "" && r.succeeded() && r.Sets != last.Sets {
+		if r.Unconfirmed != "" && r.Topology != "" && r.succeeded() && r.StatefulSetsDigest != last.StatefulSetsDigest {
 			return fmt.Errorf("cannot confirm the rollback target: run %s is the candidate, but %s. Review that run with `quorate "+
-				"history RUN --topology` before you select it with `quorate rollback --to RUN`", texts.SafeValue(r.ID), r.Doubt)
+				"history RUN --topology` before you select it with `quorate rollback --to RUN`", texts.SafeValue(r.ID), r.Unconfirmed)
 		}
 	}
 	return errNoRollbackTarget
@@ -73,7 +75,7 @@ func unconfirmedTargetError(runs []KnownRun, last KnownRun) error {
 
 // withRecordedTopology fills in Worked and Text.
 func (w RollbackTarget) withRecordedTopology(runs []KnownRun, states []ClusterState) (RollbackTarget, error) {
-	w.Worked = slices.ContainsFunc(runs, func(r KnownRun) bool { return r.Succeeded() && r.Sets == w.Leaves })
+	w.Worked = slices.ContainsFunc(runs, func(r KnownRun) bool { return r.Succeeded() && r.StatefulSetsDigest == w.Reverts })
 	if w.Text = recordedTopologyText(states, w.To.Topology); w.Text == "" {
 		return w, fmt.Errorf("the topology of run %s is no longer stored in the state ConfigMap. Choose a more recent run, or restore "+
 			"that version of the topology file from version control", w.To.ID)
@@ -84,29 +86,29 @@ func (w RollbackTarget) withRecordedTopology(runs []KnownRun, states []ClusterSt
 // selectRollbackTarget selects the named run, or the last known good one.
 func selectRollbackTarget(runs []KnownRun, run string, countsDiffer replicaCountsDiffer) (target RollbackTarget, err error) {
 	last := runs[0]
-	if last.Doubt != "" && len(runs) > 1 {
+	if last.Unconfirmed != "" && len(runs) > 1 {
 		last = runs[1]
 	}
-	target.Leaves = last.Sets
+	target.Reverts = last.StatefulSetsDigest
 	if run == "" {
-		target.Leaves = cmp.Or(last.TakesBack, last.Sets)
+		target.Reverts = cmp.Or(last.Reverts, last.StatefulSetsDigest)
 		target.To, err = lastKnownGoodRun(runs, countsDiffer)
 		return target, err
 	}
 	target.To, err = findSuccessfulRun(runs, run)
-	if target.Doubt = target.To.Doubt; target.Doubt == "" && target.To.Unheard {
-		target.Doubt = "its outcome is not recorded in the state ConfigMaps of a majority of clusters"
+	if target.Unconfirmed = target.To.Unconfirmed; target.Unconfirmed == "" && target.To.Unheard {
+		target.Unconfirmed = "its outcome is not recorded in the state ConfigMaps of a majority of clusters"
 	}
 	return target, err
 }
 
 // checkLatestRunConfirmed returns an error if the latest run is uncertain. The user must then name the target.
 func checkLatestRunConfirmed(runs []KnownRun) error {
-	known := slices.IndexFunc(runs, func(r KnownRun) bool { return r.Doubt == "" && r.Topology != "" })
+	known := slices.IndexFunc(runs, func(r KnownRun) bool { return r.Unconfirmed == "" && r.Topology != "" })
 	for i, r := range runs {
-		if r.Doubt != "" && !r.Denied && r.Topology != "" && (known < 0 || i < known) {
+		if r.Unconfirmed != "" && !r.Denied && r.Topology != "" && (known < 0 || i < known) {
 			return fmt.Errorf("cannot confirm that %s is the latest run: %s. Select the rollback target yourself with `quorate rollback "+
-				"--to RUN`", texts.SafeValue(r.ID), r.Doubt)
+				"--to RUN`", texts.SafeValue(r.ID), r.Unconfirmed)
 		}
 	}
 	return nil
@@ -116,25 +118,25 @@ func checkLatestRunConfirmed(runs []KnownRun) error {
 // whether the target is the same with and without that run.
 func targetDespiteUnconfirmedRun(runs []KnownRun, countsDiffer replicaCountsDiffer) (target RollbackTarget, same bool) {
 	possible := slices.DeleteFunc(slices.Clone(runs), func(r KnownRun) bool { return r.Topology == "" || r.Denied })
-	certain := slices.DeleteFunc(slices.Clone(possible), func(r KnownRun) bool { return r.Doubt != "" })
+	certain := slices.DeleteFunc(slices.Clone(possible), func(r KnownRun) bool { return r.Unconfirmed != "" })
 	if len(certain) == 0 || len(possible) != len(certain)+1 {
 		return target, false
 	}
 	for i := range possible {
-		possible[i].Doubt = ""
+		possible[i].Unconfirmed = ""
 	}
 	was, errWas := selectRollbackTarget(possible, "", countsDiffer)
 	target, err := selectRollbackTarget(certain, "", countsDiffer)
-	return target, err == nil && errWas == nil && was.Leaves == target.Leaves && was.To.Topology == target.To.Topology
+	return target, err == nil && errWas == nil && was.Reverts == target.Reverts && was.To.Topology == target.To.Topology
 }
 
 // AutoRollbackTarget returns the automatic rollback target of a run that applies the StatefulSets with this digest: the latest successful
 // run with different ones, or the target that an interrupted run with the same digest recorded.
 func (v StateQuorum) AutoRollbackTarget(states []ClusterState, stsDigest string, now time.Time) (RollbackTarget, error) {
 	runs := v.confirmedRuns(states, now)
-	target, err := RollbackTarget{Leaves: stsDigest}, errNoRollbackTarget
+	target, err := RollbackTarget{Reverts: stsDigest}, errNoRollbackTarget
 	for _, r := range runs {
-		if r.Sets != stsDigest {
+		if r.StatefulSetsDigest != stsDigest {
 			break
 		}
 		if r.Before != "" && r.Outcome != OutcomeDone {
@@ -144,7 +146,8 @@ func (v StateQuorum) AutoRollbackTarget(states []ClusterState, stsDigest string,
 		}
 	}
 	if !target.Begun {
-		target.To, err = lastKnownGoodRun(append([]KnownRun{{RunRecord: RunRecord{Sets: stsDigest}}}, runs...), ignoreReplicaCounts)
+		target.To, err = lastKnownGoodRun(append([]KnownRun{{RunRecord: RunRecord{StatefulSetsDigest: stsDigest}}}, runs...),
+			ignoreReplicaCounts)
 	}
 	if err != nil {
 		return target, err
@@ -159,7 +162,7 @@ func findSuccessfulRun(runs []KnownRun, id string) (KnownRun, error) {
 		return KnownRun{}, fmt.Errorf("run %q is not in the run history. Check the run ID", id)
 	case runs[at].Outcome != OutcomeDone:
 		return KnownRun{}, fmt.Errorf("run %s did not succeed, so its topology is not known to work. Choose a run that succeeded", id)
-	case runs[at].Untried:
+	case runs[at].IsIncomplete:
 		return KnownRun{}, fmt.Errorf("run %s skipped some replicas because a cluster was unreachable, so its topology is not known to "+
 			"work. Choose a run that updated all replicas", id)
 	}
@@ -169,23 +172,23 @@ func findSuccessfulRun(runs []KnownRun, id string) (KnownRun, error) {
 // lastKnownGoodRun returns the latest successful run that differs from runs[0] and has not been rolled back since.
 func lastKnownGoodRun(runs []KnownRun, countsDiffer replicaCountsDiffer) (KnownRun, error) {
 	last := runs[0]
-	if last.TakesBack != "" {
+	if last.Reverts != "" {
 		return last, nil
 	}
 	reverted := map[string]bool{}
 	var scaleRollback *KnownRun // set while skipping the runs that a scale-only rollback reverted
 	for _, r := range runs {
-		if scaleRollback != nil && r.Sets == scaleRollback.Sets && countsDiffer(r, *scaleRollback) {
+		if scaleRollback != nil && r.StatefulSetsDigest == scaleRollback.StatefulSetsDigest && countsDiffer(r, *scaleRollback) {
 			continue
 		}
-		if r.Succeeded() && !reverted[r.Sets] && (r.Sets != last.Sets || countsDiffer(r, last)) {
+		if r.Succeeded() && !reverted[r.StatefulSetsDigest] && (r.StatefulSetsDigest != last.StatefulSetsDigest || countsDiffer(r, last)) {
 			return r, nil
 		}
 		if scaleRollback = nil; r.IsScaleOnlyRollback() {
 			scaleRollback = &r
 			continue
 		}
-		reverted[r.TakesBack] = true
+		reverted[r.Reverts] = true
 	}
 	return KnownRun{}, errNoRollbackTarget
 }
@@ -221,7 +224,7 @@ func TopologyOfRun(states []ClusterState, run string, now time.Time) string {
 
 func recordedTopologyText(states []ClusterState, id string) string {
 	for _, s := range states {
-		if text := s.Record.Topologies.TextByID(id); text != "" {
+		if text := s.Stored.Topologies.TextByID(id); text != "" {
 			return text
 		}
 	}
@@ -229,15 +232,15 @@ func recordedTopologyText(states []ClusterState, id string) string {
 }
 
 // FindRollbackOf is like the function of the same name, but decides by majority. Without a majority either way, it returns the latest
-// rollback that any cluster recorded, with Doubt set.
+// rollback that any cluster recorded, with Unconfirmed set.
 func (v StateQuorum) FindRollbackOf(states []ClusterState, stsDigest string, now time.Time) *KnownRun {
 	votes := v.countVotes(states, func(r *StateConfigMap) string {
 		runs, _ := r.Runs.List()
 		for _, run := range runs {
 			switch stsDigest {
-			case run.Sets:
+			case run.StatefulSetsDigest:
 				return ""
-			case run.TakesBack:
+			case run.Reverts:
 				return run.ID
 			}
 		}
@@ -252,8 +255,8 @@ func (v StateQuorum) FindRollbackOf(states []ClusterState, stsDigest string, now
 		if _, recorded := votes.clustersByValue[run.ID]; !recorded || hasMajority && run.ID != id {
 			continue
 		}
-		if run.Doubt = ""; !hasMajority {
-			run.Doubt = votes.describeSplit(run.ID)
+		if run.Unconfirmed = ""; !hasMajority {
+			run.Unconfirmed = votes.describeSplit(run.ID)
 		}
 		return &run
 	}

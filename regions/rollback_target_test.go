@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"gotest.tools/v3/assert"
-
 )
 
 // historyBuilder builds one cluster's run history, oldest run first.
@@ -24,7 +23,7 @@ func (p *historyBuilder) addIncompleteRun(text string) string {
 	id := p.addRun(text, OutcomeDone, "")
 	runs, err := p.record.Runs.List()
 	assert.NilError(p.t, err)
-	runs[0].Untried = true
+	runs[0].IsIncomplete = true
 	p.record.Runs, err = p.record.Runs.WithRun(runs[0])
 	assert.NilError(p.t, err)
 	return id
@@ -36,11 +35,11 @@ func (p *historyBuilder) addRun(text string, outcome Outcome, reverts string) st
 	p.runs++
 	r := RunRecord{
 		ID: fmt.Sprint("run-", p.runs), Started: time.Unix(int64(p.runs), 0), Topology: TopologyID(text),
-		Sets:    "of " + imageOfTopology(text),
-		Outcome: outcome,
+		StatefulSetsDigest: "of " + imageOfTopology(text),
+		Outcome:            outcome,
 	}
 	if reverts != "" {
-		r.TakesBack = "of " + imageOfTopology(reverts)
+		r.Reverts = "of " + imageOfTopology(reverts)
 	}
 	var err error
 	p.record.Runs, err = p.record.Runs.WithRun(r)
@@ -58,7 +57,7 @@ func imageOfTopology(text string) string {
 
 func (p *historyBuilder) clusterStates() []ClusterState {
 	p.record.Exists = true
-	return []ClusterState{{Cluster: "silent"}, {Cluster: "one", Record: p.record}}
+	return []ClusterState{{Cluster: "silent"}, {Cluster: "one", Stored: p.record}}
 }
 
 // topologyByVersion returns a function that builds the topology with the n-th image version.
@@ -163,7 +162,7 @@ func TestFindRollbackTarget(t *testing.T) {
 			assert.NilError(t, err)
 			assert.Equal(t, target.Text, v(c.want))
 			if c.reverts > 0 {
-				assert.Equal(t, target.Leaves, "of "+imageOfTopology(v(c.reverts)))
+				assert.Equal(t, target.Reverts, "of "+imageOfTopology(v(c.reverts)))
 			}
 		})
 	}
@@ -295,10 +294,10 @@ func TestRollbackTargetIgnoresMinorityHistory(t *testing.T) {
 		tampered.record.Exists = true
 		others := honest()
 		others.record.Exists = true
-		states := []ClusterState{{Cluster: "a", Record: tampered.record}}
+		states := []ClusterState{{Cluster: "a", Stored: tampered.record}}
 		for _, other := range []string{"b", "c"} {
 			if len(c.voters) < 2 || c.voters[1] != "x" {
-				states = append(states, ClusterState{Cluster: other, Record: others.record})
+				states = append(states, ClusterState{Cluster: other, Stored: others.record})
 			}
 		}
 		target, err := StateQuorum{c.voters}.FindRollbackTarget(states, c.to, time.Unix(100, 0), ParseRecorded)
@@ -308,7 +307,7 @@ func TestRollbackTargetIgnoresMinorityHistory(t *testing.T) {
 		}
 		assert.NilError(t, err, name)
 		assert.Equal(t, target.Text, v(c.want), name)
-		assert.Equal(t, target.Doubt != "", c.doubt, "%s: %s", name, target.Doubt)
+		assert.Equal(t, target.Unconfirmed != "", c.doubt, "%s: %s", name, target.Unconfirmed)
 	}
 }
 
@@ -324,7 +323,7 @@ func (p *historyBuilder) removeRun(id string) {
 
 func (p *historyBuilder) setTopology(id, text string) {
 	p.t.Helper()
-	p.editRun(id, func(r *RunRecord) { r.Topology, r.Sets = TopologyID(text), "of "+imageOfTopology(text) })
+	p.editRun(id, func(r *RunRecord) { r.Topology, r.StatefulSetsDigest = TopologyID(text), "of "+imageOfTopology(text) })
 	var err error
 	p.record.Topologies, err = p.record.Topologies.WithTopology(text)
 	assert.NilError(p.t, err)

@@ -20,8 +20,8 @@ func EndpointServiceName(deployment string) string { return deployment + "-publi
 
 // ProxiesState is the observed state of one cluster's proxies.
 type ProxiesState struct {
-	Exists bool // their Deployment exists
-	Wanted int
+	Exists  bool // their Deployment exists
+	Desired int
 	// Ready names the pods that are ready and not terminating, sorted.
 	Ready []string
 	// Updating is set until the Deployment has only pods of its latest template.

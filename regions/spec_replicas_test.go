@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
 )
 
 func joinMemberIDs(members []Member) string {
@@ -36,7 +35,6 @@ func TestDeclaredReplicasOrderAndZones(t *testing.T) {
 		t.Error("ClusterByName finds a cluster that is not there")
 	}
 }
-
 
 // newObservedBankCluster returns the three-region topology, and the state of cluster use1 for tests to modify.
 func newObservedBankCluster(t *testing.T) (*Topology, ClusterState) {
@@ -82,14 +80,14 @@ func TestLiveLayout(t *testing.T) {
 			s.StatefulSets[0].Replicas, s.Pods = 2, s.Pods[:2]
 		}, "use1/bank-0 use1/bank-1", []string{"us-east1-b", "us-east1-c"}},
 		{"a replica with a PVC is a member", func(s *ClusterState) {
-			s.StatefulSets, s.Pods, s.Claims = nil, nil, []PVCState{{Name: "data-bank-2"}}
+			s.StatefulSets, s.Pods, s.PVCs = nil, nil, []PVCState{{Name: "data-bank-2"}}
 		}, "use1/bank-2", []string{"us-east1-d"}},
 		{"a PVC beyond the topology counts as a member", func(s *ClusterState) {
-			s.Claims = []PVCState{{Name: "data-bank-4"}}
+			s.PVCs = []PVCState{{Name: "data-bank-4"}}
 		}, "use1/bank-0 use1/bank-1 use1/bank-2 use1/bank-4", []string{"us-east1-b", "us-east1-c", "us-east1-c", "us-east1-c"}},
 		{"a PVC of a pool with a longer name", func(s *ClusterState) {
 			s.StatefulSets = append(s.StatefulSets, StatefulSetState{Name: "big-bank"})
-			s.Claims = []PVCState{{Name: "data-big-bank-4"}}
+			s.PVCs = []PVCState{{Name: "data-big-bank-4"}}
 		}, "use1/bank-0 use1/bank-1 use1/bank-2 use1/big-bank-4", []string{"us-east1-b", "us-east1-c", "us-east1-c", "us-east1-c"}},
 		{"a pod beyond the topology votes", func(s *ClusterState) {
 			s.StatefulSets[0].Replicas = 4

@@ -21,7 +21,7 @@ func TestClusterUIDFollowsMajority(t *testing.T) {
 	} {
 		var states []ClusterState
 		for _, uid := range test.recorded {
-			states = append(states, ClusterState{Record: StateConfigMap{Clusters: map[string]string{"a": uid}}})
+			states = append(states, ClusterState{Stored: StateConfigMap{Clusters: map[string]string{"a": uid}}})
 		}
 		assert.Equal(t, MatchesRecordedUID("a", "uid", states), test.want, name)
 	}

@@ -24,8 +24,8 @@ func IsSafetyStateKey(key string) bool {
 func AreIntactCopiesDecisive(states []ClusterState, key string) bool {
 	var intact []any
 	for _, s := range states {
-		if s.Record.Exists && !slices.Contains(s.Record.Damaged, key) {
-			intact = append(intact, safetyStateKeys(s.Record)[key])
+		if s.Stored.Exists && !slices.Contains(s.Stored.Damaged, key) {
+			intact = append(intact, safetyStateKeys(s.Stored)[key])
 		}
 	}
 	return 2*len(intact) > len(states) && !slices.ContainsFunc(intact, func(value any) bool { return !reflect.DeepEqual(value, intact[0]) })

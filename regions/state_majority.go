@@ -26,7 +26,7 @@ func mostCommon[T any](values []T, same func(a, b T) bool) (value T, times int) 
 // countMatchingStates counts the state ConfigMaps that have the given value, and those that have a different, non-empty one.
 func countMatchingStates(states []ClusterState, value string, get func(*StateConfigMap) string) (same, others int) {
 	for i := range states {
-		switch get(&states[i].Record) {
+		switch get(&states[i].Stored) {
 		case "":
 		case value:
 			same++
@@ -58,17 +58,17 @@ func MatchesRecordedDNSZone(zone string, states []ClusterState) bool {
 // RecordedDatabaseID returns the most commonly recorded database ID, or "" if none is recorded. It also returns an error if that ID has no
 // majority among the recorded IDs.
 func RecordedDatabaseID(states []ClusterState) (id string, err error) {
-	withID := slices.DeleteFunc(slices.Clone(states), func(s ClusterState) bool { return s.Record.Database.ClusterID == "" })
-	same := func(a, b ClusterState) bool { return a.Record.Database.ClusterID == b.Record.Database.ClusterID }
+	withID := slices.DeleteFunc(slices.Clone(states), func(s ClusterState) bool { return s.Stored.Database.ClusterID == "" })
+	same := func(a, b ClusterState) bool { return a.Stored.Database.ClusterID == b.Stored.Database.ClusterID }
 	most, times := mostCommon(withID, same)
-	id = most.Record.Database.ClusterID
+	id = most.Stored.Database.ClusterID
 	if 2*times > len(withID) || len(withID) == 0 {
 		return id, nil
 	}
 	other := withID[slices.IndexFunc(withID, func(s ClusterState) bool { return !same(s, most) })]
 	return id, fmt.Errorf("the state ConfigMaps disagree on the database ID: cluster %s records %s, but cluster %s records %s. The "+
 		"clusters may be running two separate databases. Find out which database is the correct one before you change anything",
-		most.Cluster, texts.SafeValue(id), other.Cluster, texts.SafeValue(other.Record.Database.ClusterID))
+		most.Cluster, texts.SafeValue(id), other.Cluster, texts.SafeValue(other.Stored.Database.ClusterID))
 }
 
 // RecordedSeeds returns the replicas behind the seed DNS names, in seed order, as a majority of the non-empty recorded lists have them.
@@ -77,7 +77,7 @@ func RecordedSeeds(states []ClusterState) []ReplicaID {
 	var lists [][]ReplicaID
 	var longest []ReplicaID
 	for _, s := range states {
-		seeds := s.Record.Database.Slots
+		seeds := s.Stored.Database.Slots
 		if len(seeds) > 0 {
 			lists = append(lists, seeds)
 		}
@@ -96,8 +96,8 @@ func RecordedSeeds(states []ClusterState) []ReplicaID {
 func RecordedUpgrade(states []ClusterState) *UpgradeRecord {
 	var upgrades []*UpgradeRecord
 	for _, s := range states {
-		if s.Record.Upgrade != nil {
-			upgrades = append(upgrades, s.Record.Upgrade)
+		if s.Stored.Upgrade != nil {
+			upgrades = append(upgrades, s.Stored.Upgrade)
 		}
 	}
 	slices.SortStableFunc(upgrades, func(a, b *UpgradeRecord) int {

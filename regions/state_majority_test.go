@@ -10,7 +10,7 @@ func TestDatabaseIDAndSeedsFollowMajority(t *testing.T) {
 	t.Parallel()
 	one, two := []ReplicaID{{Cluster: "a", Pool: "db"}}, []ReplicaID{{Cluster: "a", Pool: "db"}, {Cluster: "b", Pool: "db"}}
 	state := func(id string, seeds []ReplicaID) ClusterState {
-		return ClusterState{Record: StateConfigMap{Database: DatabaseRecord{ClusterID: id, Slots: seeds}}}
+		return ClusterState{Stored: StateConfigMap{Database: DatabaseRecord{ClusterID: id, Slots: seeds}}}
 	}
 	for name, test := range map[string]struct {
 		states []ClusterState

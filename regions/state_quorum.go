@@ -46,10 +46,10 @@ func (v StateQuorum) countVotes(states []ClusterState, get func(*StateConfigMap)
 		s := &states[i]
 		switch {
 		case !slices.Contains(v.clusters, s.Cluster):
-		case !s.Record.Exists:
+		case !s.Stored.Exists:
 			out.voters--
 		default:
-			key := get(&s.Record)
+			key := get(&s.Stored)
 			out.clustersByValue[key] = append(out.clustersByValue[key], s.Cluster)
 		}
 	}
@@ -90,8 +90,8 @@ func (v StateQuorum) MajorityView(states []ClusterState) []ClusterState {
 	out := slices.Clone(states)
 	pause, approved, evacuations := v.resolvePause(states), v.majorityApprovals(states), v.resolveEvacuations(states)
 	for i := range out {
-		out[i].Record.Control = RunControl{Pause: pause, Approved: approved}
-		out[i].Record.Evacuations = evacuations
+		out[i].Stored.Control = RunControl{Pause: pause, Approved: approved}
+		out[i].Stored.Evacuations = evacuations
 	}
 	return out
 }
@@ -111,7 +111,7 @@ func (v StateQuorum) resolvePause(states []ClusterState) *Pause {
 	end := ends[key]
 	var on *Pause
 	for _, s := range states {
-		p := s.Record.Control.Pause
+		p := s.Stored.Control.Pause
 		if p != nil && p.On && (!hasMajority || end == nil || p.At.After(end.At)) && (on == nil || p.At.After(on.At)) {
 			on = p
 		}
@@ -133,7 +133,7 @@ func (v StateQuorum) resolvePause(states []ClusterState) *Pause {
 func (v StateQuorum) majorityApprovals(states []ClusterState) map[string]string {
 	var out map[string]string
 	for _, s := range states {
-		for region := range s.Record.Control.Approved {
+		for region := range s.Stored.Control.Approved {
 			run, hasMajority := v.countVotes(states, func(r *StateConfigMap) string { return r.Control.Approved[region] }).majorityValue()
 			if !hasMajority || run == "" {
 				continue
@@ -147,12 +147,12 @@ func (v StateQuorum) majorityApprovals(states []ClusterState) map[string]string 
 	return out
 }
 
-// resolveEvacuations returns each cluster's evacuation by majority. An uncertain one has Doubt set and counts as active, so that nothing is
-// changed in that cluster.
+// resolveEvacuations returns each cluster's evacuation by majority. An uncertain one has Unconfirmed set and counts as active, so that
+// nothing is changed in that cluster.
 func (v StateQuorum) resolveEvacuations(states []ClusterState) map[string]Evacuation {
 	var out map[string]Evacuation
 	for _, s := range states {
-		for cluster := range s.Record.Evacuations {
+		for cluster := range s.Stored.Evacuations {
 			if _, counted := out[cluster]; counted {
 				continue
 			}
@@ -180,7 +180,7 @@ func (v StateQuorum) resolveEvacuation(cluster string, states []ClusterState) Ev
 	return disputedEvacuation(votes, byKey, true)
 }
 
-// disputedEvacuation returns the newest evacuation that lacks a majority, with Doubt set.
+// disputedEvacuation returns the newest evacuation that lacks a majority, with Unconfirmed set.
 func disputedEvacuation(votes voteCount, byKey map[string]Evacuation, on bool) Evacuation {
 	var newest Evacuation
 	key := ""
@@ -193,8 +193,8 @@ func disputedEvacuation(votes voteCount, byKey map[string]Evacuation, on bool) E
 		return byKey[""]
 	}
 	newest.On = on
-	if newest.Doubt == "" {
-		newest.Doubt = votes.describeSplit(key)
+	if newest.Unconfirmed == "" {
+		newest.Unconfirmed = votes.describeSplit(key)
 	}
 	return newest
 }

@@ -15,7 +15,7 @@ func newQuorumWithStates(records ...StateConfigMap) (StateQuorum, []ClusterState
 	for i, r := range records {
 		name := string(rune('a' + i))
 		v.clusters = append(v.clusters, name)
-		states = append(states, ClusterState{Cluster: name, Record: r})
+		states = append(states, ClusterState{Cluster: name, Stored: r})
 	}
 	return v, states
 }
@@ -96,14 +96,14 @@ func TestEvacuationFollowsMajority(t *testing.T) {
 		"one alone, another rebuilt": {[]StateConfigMap{recorded(true, "one", 1), {}}, true, false},
 	} {
 		v, states := newQuorumWithStates(test.records...)
-		if len(states) == 3 && len(states[2].Record.Drills) > 0 {
+		if len(states) == 3 && len(states[2].Stored.Drills) > 0 {
 			states = states[:2]
 		}
 		view := v.MajorityView(states)
 		for range 2 { // idempotent
-			e := view[1].Record.Evacuations["a"]
+			e := view[1].Stored.Evacuations["a"]
 			assert.Equal(t, e.On, test.evacuated, name)
-			assert.Equal(t, e.Doubt != "", test.doubt, "%s: %s", name, e.Doubt)
+			assert.Equal(t, e.Unconfirmed != "", test.doubt, "%s: %s", name, e.Unconfirmed)
 			view = v.MajorityView(view)
 		}
 	}

@@ -9,9 +9,9 @@ func TestLatestRebuildIgnoresClustersOwnEntry(t *testing.T) {
 	t.Parallel()
 	recordedIn := func(cluster, uid string, minute int, previous ...string) ClusterState {
 		at := time.Date(2026, 3, 1, 12, minute, 0, 0, time.UTC)
-		return ClusterState{Cluster: cluster, Record: StateConfigMap{Rebuilt: map[string]ClusterRebuild{"a": {
-			UID:    uid,
-			Former: previous, At: at,
+		return ClusterState{Cluster: cluster, Stored: StateConfigMap{Rebuilt: map[string]ClusterRebuild{"a": {
+			UID:          uid,
+			PreviousUIDs: previous, At: at,
 		}}}}
 	}
 	for name, test := range map[string]struct {

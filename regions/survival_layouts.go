@@ -24,7 +24,7 @@ func DeclaredLayout(t *Topology) Layout {
 func (t *Topology) emptyLayout() Layout {
 	s := t.Spec.Survive
 	return Layout{
-		Model: s.Model, Voters: s.Voters, SystemVoters: t.ProfileFacts().SystemVoters(), Promise: s.Failure,
+		Model: s.Model, Voters: s.Voters, SystemVoters: t.ProfileFacts().SystemVoters(), Goal: s.Failure,
 		Unverified: t.IsSurvivalConditional(),
 	}
 }
@@ -120,7 +120,7 @@ func (t *Topology) createdReplicas(region string, c Cluster, state ClusterState,
 		ids[id] = true
 	}
 	for _, pool := range t.Pools(c) {
-		for ordinal := range state.Record.ReplicasBeingRestored(pool) {
+		for ordinal := range state.Stored.ReplicasBeingRestored(pool) {
 			ids[ReplicaID{Cluster: c.Name, Pool: pool.Name, Ordinal: ordinal}] = true
 		}
 	}
@@ -220,11 +220,11 @@ func zoneOfNode(state ClusterState, node string) string {
 func (t *Topology) LayoutUnderDefaultGoal(members []Member) Layout {
 	l := t.emptyLayout()
 	l.Members = members
-	for _, l.Promise = range []Failure{FailureRegion, FailureZone, FailureNode, FailureNone} {
+	for _, l.Goal = range []Failure{FailureRegion, FailureZone, FailureNode, FailureNone} {
 		if t.Omitted.Voters {
-			l.Voters = t.DefaultVoterCount(l.Promise, len(members))
+			l.Voters = t.DefaultVoterCount(l.Goal, len(members))
 		}
-		if len(members) >= l.Voters && l.Baseline().FaultTolerance(nil).Survives[l.Promise] {
+		if len(members) >= l.Voters && l.Baseline().FaultTolerance(nil).Survives[l.Goal] {
 			break
 		}
 	}

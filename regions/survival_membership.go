@@ -32,7 +32,7 @@ func ObservedMembership(t *Topology, states []ClusterState, surplus SurplusRepli
 	for _, s := range states {
 		for _, pod := range s.Pods {
 			up[pod.ID] = pod.IsUp()
-			desired[pod.ID] = pod.Loose != nil // no controller will delete an orphaned pod
+			desired[pod.ID] = pod.Orphaned != nil // no controller will delete an orphaned pod
 		}
 		for _, set := range s.StatefulSets {
 			for ordinal := range set.Replicas {
@@ -67,7 +67,7 @@ func (m Membership) WithPendingChanges(states []ClusterState, known DepartingRep
 	for _, state := range states {
 		changes := PendingMembershipChanges(state)
 		for id := range known {
-			if id.Cluster == state.Cluster && state.Record.MembershipChangeOf(id) == nil {
+			if id.Cluster == state.Cluster && state.Stored.MembershipChangeOf(id) == nil {
 				changes = append(changes, MembershipChange{Replica: id, Kind: MemberLeaving})
 			}
 		}

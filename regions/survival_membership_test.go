@@ -55,7 +55,7 @@ func newRandomDeployment(rng *rand.Rand) randomDeployment {
 				out.markRegionDown(region) // known from another cluster's state ConfigMap, or from the static member list
 			}
 		default:
-			state := ClusterState{Cluster: c.Name, Record: record}
+			state := ClusterState{Cluster: c.Name, Stored: record}
 			out.populateCluster(rng, region, &state)
 			out.states = append(out.states, state)
 		}
@@ -82,7 +82,7 @@ func (s *randomDeployment) populateCluster(rng *rand.Rand, region Region, state 
 		replica := replicaGroundTruth{member: Member{ID: id, Region: region.Name, Zone: c.Zones[ordinal%2]}, desired: ordinal < replicas}
 		replica.isMember = replica.desired || s.topology.HasStaticMembership() && ordinal < c.Replicas
 		if rng.IntN(4) == 0 {
-			state.Claims = append(state.Claims, PVCState{Name: fmt.Sprint("data-db-", ordinal)})
+			state.PVCs = append(state.PVCs, PVCState{Name: fmt.Sprint("data-db-", ordinal)})
 			replica.isMember = true
 		}
 		if replica.desired && rng.IntN(4) > 0 || rng.IntN(5) == 0 {
@@ -101,7 +101,7 @@ func (s *randomDeployment) populateCluster(rng *rand.Rand, region Region, state 
 // expectedLayout returns the true members, and those that are down, including alsoDown.
 func (s *randomDeployment) expectedLayout(surplus SurplusReplicaPolicy, alsoDown []ReplicaID) (l Layout, down memberSet) {
 	survive := s.topology.Spec.Survive
-	l = Layout{Model: survive.Model, Voters: survive.Voters, Promise: survive.Failure}
+	l = Layout{Model: survive.Model, Voters: survive.Voters, Goal: survive.Failure}
 	for _, replica := range s.replicas {
 		gone := surplus == SurplusCountsAsGone && !replica.desired
 		if !replica.isMember || gone && survive.Model == ModelRanges {
@@ -130,11 +130,12 @@ func TestObservedFaultToleranceMatchesBruteForce(t *testing.T) {
 			b, got := newBruteForceOracle(l), ObservedMembership(s.topology, s.states, surplus).FaultTolerance(alsoDown...)
 			system := b
 			if n := len(l.Members); l.Model == ModelRanges && n > 0 {
-				l.Voters, l.Promise = []int{1, 1, 3, 3, 5}[min(n, 5)-1], FailureRegion
+				l.Voters, l.Goal = []int{1, 1, 3, 3, 5}[min(n, 5)-1], FailureRegion
 				system = newBruteForceOracle(l)
 			}
-			if want := min(b.quorumMargin(down), system.quorumMargin(down)); got.Slack != want {
-				t.Fatalf("case %d, unasked %d: quorum margin %d, but a placement has %d\n%+v\nwithout %v", n, surplus, got.Slack, want,
+			if want := min(b.quorumMargin(down), system.quorumMargin(down)); got.QuorumMargin != want {
+				t.Fatalf("case %d, unasked %d: quorum margin %d, but a placement has %d\n%+v\nwithout %v", n, surplus, got.QuorumMargin,
+					want,
 					s, alsoDown)
 			}
 			for _, f := range FailureKinds() {

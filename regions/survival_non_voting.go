@@ -44,13 +44,13 @@ func (p *NonVotingPools) UnmarshalJSON(data []byte) error {
 // PoolsWithChangedVoting returns the pools that run in a cluster and that the topology declares voting although they were applied as
 // non-voting, or the reverse. Either mistake would let a run take down a replica that the quorum needs.
 func PoolsWithChangedVoting(t *Topology, state ClusterState) []string {
-	if len(state.Record.Inventory) == 0 {
+	if len(state.Stored.Inventory) == 0 {
 		return nil // no topology has been applied to the cluster
 	}
 	var out []string
 	c, _ := t.ClusterByName(state.Cluster)
 	for _, r := range t.createdReplicas(state.Region, c, state, t.PoolNames()) {
-		if pool := r.ID.Pool; !t.IsReadPool(pool) && t.IsVotingPool(pool) == slices.Contains(state.Record.NonVoting, pool) {
+		if pool := r.ID.Pool; !t.IsReadPool(pool) && t.IsVotingPool(pool) == slices.Contains(state.Stored.NonVoting, pool) {
 			out = append(out, pool)
 		}
 	}

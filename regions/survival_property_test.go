@@ -12,8 +12,8 @@ import (
 // shared nodes.
 func drawSmallLayout(t *rapid.T) Layout {
 	l := Layout{
-		Model:   rapid.SampledFrom([]Model{ModelRanges, ModelQuorumGroup}).Draw(t, "model"),
-		Promise: rapid.SampledFrom([]Failure{FailureNone, FailureNode, FailureZone, FailureRegion}).Draw(t, "promise"),
+		Model: rapid.SampledFrom([]Model{ModelRanges, ModelQuorumGroup}).Draw(t, "model"),
+		Goal:  rapid.SampledFrom([]Failure{FailureNone, FailureNode, FailureZone, FailureRegion}).Draw(t, "promise"),
 	}
 	n := rapid.IntRange(1, 8).Draw(t, "members")
 	for i := range n {
@@ -59,7 +59,7 @@ func newBruteForceOracle(l Layout) bruteForceOracle {
 		b.zones[m.Region][m.Zone] |= 1 << i
 	}
 	regionCap := b.voters
-	if l.Promise == FailureRegion {
+	if l.Goal == FailureRegion {
 		regionCap = b.voters - (b.voters/2 + 1)
 	}
 	placeable := min(b.voters, len(l.Members)) // voters without a member are missing
@@ -136,8 +136,8 @@ func TestFaultToleranceMatchesBruteForce(t *testing.T) {
 			ids[m.ID] = down.contains(i)
 		}
 		e := l.FaultTolerance(ids)
-		if want := b.quorumMargin(down); e.Slack != want {
-			t.Fatalf("quorum margin %d, but a placement has %d", e.Slack, want)
+		if want := b.quorumMargin(down); e.QuorumMargin != want {
+			t.Fatalf("quorum margin %d, but a placement has %d", e.QuorumMargin, want)
 		}
 		for _, f := range FailureKinds() {
 			if want := b.toleratesFailure(f, down); e.Survives[f] != want {
@@ -164,8 +164,8 @@ func TestWorstFaultToleranceMatchesBruteForce(t *testing.T) {
 			}
 		}
 		e := l.WorstFaultTolerance(m)
-		if e.Slack != margin {
-			t.Fatalf("quorum margin %d, but a choice of %d leaves %d", e.Slack, m, margin)
+		if e.QuorumMargin != margin {
+			t.Fatalf("quorum margin %d, but a choice of %d leaves %d", e.QuorumMargin, m, margin)
 		}
 		for _, f := range FailureKinds() {
 			if e.Survives[f] != survives[f] {
@@ -184,8 +184,8 @@ func TestFaultToleranceIsMonotonic(t *testing.T) {
 		for _, i := range rapid.Permutation(indexRange(len(l.Members))).Draw(t, "order") {
 			down[l.Members[i].ID] = true
 			after := l.FaultTolerance(down)
-			if after.Slack > before.Slack {
-				t.Fatalf("quorum margin rose from %d to %d", before.Slack, after.Slack)
+			if after.QuorumMargin > before.QuorumMargin {
+				t.Fatalf("quorum margin rose from %d to %d", before.QuorumMargin, after.QuorumMargin)
 			}
 			for _, f := range FailureKinds() {
 				if after.Survives[f] && !before.Survives[f] {

@@ -24,7 +24,7 @@ func TestVantagePointsExpectTheirClustersView(t *testing.T) {
 		return desiredRecords(nil, balancer)
 	}
 	point := func(label, viewer string, answer ...string) VantagePoint {
-		return VantagePoint{Label: label, Viewer: viewer, Ask: func(context.Context, Question) ([]string, error) { return answer, nil }}
+		return VantagePoint{Label: label, Viewer: viewer, Query: func(context.Context, Question) ([]string, error) { return answer, nil }}
 	}
 	m := New(twoRegionTopology(), func() dns.DesiredZone { return seenFrom("") }, nil, []VantagePoint{
 		point("own cluster", "w1", "10.3.0.1"), point("other cluster", "e1", "10.9.0.1", "10.9.0.2"),

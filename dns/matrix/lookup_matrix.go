@@ -42,8 +42,8 @@ type Row struct {
 
 // Cell counts the correct and total lookups for one row and column.
 type Cell struct {
-	Right int `json:"right"`
-	Asked int `json:"asked"`
+	Correct int `json:"right"`
+	Queried int `json:"asked"`
 }
 
 // FailedLookup is a lookup that returned a wrong answer or none.
@@ -215,7 +215,7 @@ func (m *Matrix) runLookup(ctx context.Context, v, n int) {
 		return
 	}
 	m.mu.Unlock()
-	got, err := m.vantagePoints[v].Ask(ctx, q)
+	got, err := m.vantagePoints[v].Query(ctx, q)
 	m.mu.Lock()
 	if failure.Dead = errors.Is(err, ErrQueryFailed); failure.Dead {
 		m.reachability[v].recordNoResponse(n, singleLineError(err))
@@ -272,11 +272,11 @@ func (m *Matrix) Document() LookupReport {
 				continue
 			}
 			cell := row.Cells[q.column]
-			cell.Asked++
+			cell.Queried++
 			failure, failed := m.failures[[2]int{v, n}]
 			switch {
 			case !failed:
-				cell.Right++
+				cell.Correct++
 			case !failure.Dead || row.Problem == "": // an unreachable vantage point is reported once, in its row
 				doc.Holes = append(doc.Holes, failure)
 			}

@@ -122,7 +122,7 @@ func TestBuildQuestions(t *testing.T) {
 
 // fakeVantagePoint returns a vantage point that answers correctly unless override returns true.
 func fakeVantagePoint(kind, label string, parallel int, override func(q Question) ([]string, error, bool)) VantagePoint {
-	return VantagePoint{Kind: kind, Label: label, Parallel: parallel, Ask: func(_ context.Context, q Question) ([]string, error) {
+	return VantagePoint{Kind: kind, Label: label, Parallel: parallel, Query: func(_ context.Context, q Question) ([]string, error) {
 		if got, err, overridden := override(q); overridden {
 			return got, err
 		}
@@ -148,7 +148,7 @@ func TestMatrixReportsLookupResults(t *testing.T) {
 		return nil, WrapQueryFailed(errors.Join(errors.New("refused"), errors.New("again"))), true
 	}
 	t.Run("all right", func(t *testing.T) {
-		doc := mustRunLookups(t, 0, fakeVantagePoint(FromAuthority, "a", 4, right))
+		doc := mustRunLookups(t, 0, fakeVantagePoint(FromDNSServer, "a", 4, right))
 		if doc.HasFailures() || len(doc.Holes) != 0 || !slices.Equal(doc.Columns, []string{
 			"e1", "e2", "w1", "regions", "seeds", "SRV",
 			"PTR",
@@ -156,15 +156,16 @@ func TestMatrixReportsLookupResults(t *testing.T) {
 			t.Errorf("%+v", doc)
 		}
 		want := map[string]Cell{
-			"e1": {Right: 3, Asked: 3}, "e2": {Right: 2, Asked: 2}, "w1": {Right: 2, Asked: 2}, "regions": {Right: 2, Asked: 2},
-			"seeds": {Right: 2, Asked: 2}, "SRV": {Right: 3, Asked: 3}, "PTR": {Right: 4, Asked: 4},
+			"e1": {Correct: 3, Queried: 3}, "e2": {Correct: 2, Queried: 2}, "w1": {Correct: 2, Queried: 2},
+			"regions": {Correct: 2, Queried: 2},
+			"seeds":   {Correct: 2, Queried: 2}, "SRV": {Correct: 3, Queried: 3}, "PTR": {Correct: 4, Queried: 4},
 		}
 		if got := doc.Rows[0].Cells; !maps.Equal(got, want) {
 			t.Errorf("%+v", got)
 		}
 	})
 	t.Run("an unreachable server is reported in one line", func(t *testing.T) {
-		doc := mustRunLookups(t, 0, fakeVantagePoint(FromAuthority, "a", 4, right), fakeVantagePoint(FromAuthority, "b", 4, lost))
+		doc := mustRunLookups(t, 0, fakeVantagePoint(FromDNSServer, "a", 4, right), fakeVantagePoint(FromDNSServer, "b", 4, lost))
 		if !doc.HasFailures() || len(doc.Holes) != 0 || doc.Rows[0].Problem != "" ||
 			doc.Rows[1].Problem != ErrQueryFailed.Error()+": refused again" {
 			t.Errorf("%+v", doc)
@@ -175,13 +176,13 @@ func TestMatrixReportsLookupResults(t *testing.T) {
 			return nil, WrapQueryFailed(errors.New("timeout")), q.Name == "e2.db.example.com."
 		}))
 		if len(doc.Holes) != 1 || doc.Holes[0].Name != "e2.db.example.com." || doc.Rows[0].Problem != "" ||
-			doc.Rows[0].Cells["e2"] != (Cell{Right: 1, Asked: 2}) {
+			doc.Rows[0].Cells["e2"] != (Cell{Correct: 1, Queried: 2}) {
 			t.Errorf("%+v", doc)
 		}
 	})
 	t.Run("a server that fails midway is one line, and its wrong answer is reported", func(t *testing.T) {
 		var n atomic.Int32
-		doc := mustRunLookups(t, 0, fakeVantagePoint(FromAuthority, "a", 1, func(q Question) ([]string, error, bool) {
+		doc := mustRunLookups(t, 0, fakeVantagePoint(FromDNSServer, "a", 1, func(q Question) ([]string, error, bool) {
 			switch n.Add(1) {
 			case 1:
 				return []string{"192.0.2.1"}, nil, true
@@ -196,16 +197,16 @@ func TestMatrixReportsLookupResults(t *testing.T) {
 		}
 	})
 	t.Run("a wrong SRV record, where only those are wrong", func(t *testing.T) {
-		doc := mustRunLookups(t, 0, fakeVantagePoint(FromAuthority, "a", 4, func(q Question) ([]string, error, bool) {
+		doc := mustRunLookups(t, 0, fakeVantagePoint(FromDNSServer, "a", 4, func(q Question) ([]string, error, bool) {
 			return nil, nil, q.Kind == KindSRV
 		}))
-		if len(doc.Holes) != 3 || doc.Holes[0].Type != "SRV" || doc.Rows[0].Cells["SRV"] != (Cell{Asked: 3}) {
+		if len(doc.Holes) != 3 || doc.Holes[0].Type != "SRV" || doc.Rows[0].Cells["SRV"] != (Cell{Queried: 3}) {
 			t.Errorf("%+v", doc)
 		}
 	})
 	t.Run("a server that skips other record types has no gaps", func(t *testing.T) {
 		v := fakeVantagePoint(FromReplica, "r", 4, right)
-		v.Asks = func(q Question) bool { return q.Kind == KindAddress }
+		v.Applies = func(q Question) bool { return q.Kind == KindAddress }
 		doc := mustRunLookups(t, 0, v)
 		if _, there := doc.Rows[0].Cells["SRV"]; there || doc.HasFailures() {
 			t.Errorf("%+v", doc)
@@ -234,7 +235,7 @@ func TestMatrixRetriesWhenPodIPChanges(t *testing.T) {
 			return desiredRecords(nil, podEndpoint("w1", 0, "10.3.0.1"))
 		}
 		m := New(twoRegionTopology(), wanted, nil, []VantagePoint{
-			{Kind: FromAuthority, Label: "a", Parallel: 1, Ask: func(_ context.Context, q Question) ([]string, error) {
+			{Kind: FromDNSServer, Label: "a", Parallel: 1, Query: func(_ context.Context, q Question) ([]string, error) {
 				moved.Store(true)
 				if q.Kind == KindAddress {
 					return []string{"10.3.0.9"}, nil
@@ -245,7 +246,7 @@ func TestMatrixRetriesWhenPodIPChanges(t *testing.T) {
 		if err := m.RunLookups(t.Context(), time.Now, timeout); err != nil {
 			t.Fatal(err)
 		}
-		if doc := m.Document(); doc.HasFailures() || doc.Rows[0].Cells["w1"] != (Cell{Right: 2, Asked: 2}) {
+		if doc := m.Document(); doc.HasFailures() || doc.Rows[0].Cells["w1"] != (Cell{Correct: 2, Queried: 2}) {
 			t.Errorf("patience %s: %+v", timeout, doc)
 		}
 	}
@@ -259,7 +260,7 @@ func TestDescribeWait(t *testing.T) {
 func TestParallelDefaultsToOne(t *testing.T) {
 	t.Parallel()
 	for _, parallel := range []int{0, -1} {
-		doc := mustRunLookups(t, 0, fakeVantagePoint(FromAuthority, "a", parallel, func(Question) ([]string, error, bool) {
+		doc := mustRunLookups(t, 0, fakeVantagePoint(FromDNSServer, "a", parallel, func(Question) ([]string, error, bool) {
 			return nil,
 				nil, false
 		}))

@@ -185,7 +185,7 @@ func newColumnClassifier(t *regions.Topology) func(dns.RecordSet) string {
 
 // Values of VantagePoint.Kind.
 const (
-	FromAuthority = "authority" // an authoritative DNS server
+	FromDNSServer = "authority" // an authoritative DNS server
 	FromResolver  = "resolver"  // a recursive resolver, which may answer from its cache
 	FromReplica   = "replica"   // a database pod, using its own resolver configuration
 )
@@ -196,13 +196,13 @@ type VantagePoint struct {
 	// Viewer is the cluster whose in-cluster DNS server answers, or empty. It only matters after Matrix.SetClusterViews.
 	Viewer   string
 	Parallel int // maximum number of concurrent queries; values below 1 mean 1
-	// Ask returns the sorted answer to q. Its error wraps ErrQueryFailed if no response was received.
-	Ask func(ctx context.Context, q Question) ([]string, error)
-	// Asks reports whether q applies to this vantage point. If it is nil, all questions apply.
-	Asks func(q Question) bool
+	// Query returns the sorted answer to q. Its error wraps ErrQueryFailed if no response was received.
+	Query func(ctx context.Context, q Question) ([]string, error)
+	// Applies reports whether q applies to this vantage point. If it is nil, all questions apply.
+	Applies func(q Question) bool
 }
 
-func (v VantagePoint) supportsQuestion(q Question) bool { return v.Asks == nil || v.Asks(q) }
+func (v VantagePoint) supportsQuestion(q Question) bool { return v.Applies == nil || v.Applies(q) }
 
 // ErrQueryFailed marks a query that received no response.
 var ErrQueryFailed = errors.New("query failed")

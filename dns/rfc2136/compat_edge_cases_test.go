@@ -234,7 +234,7 @@ func testSignedZoneWithoutTransfer(c *compatTest) {
 	if err != nil {
 		c.Fatalf("Read: %v", err)
 	}
-	if snapshot.Blind == "" {
+	if snapshot.Unread == "" {
 		c.Error("the incomplete read is not reported")
 	}
 	c.assertSameRecords("the publisher reads", flattenRecordSets(snapshot.Sets), flattenRecordSets(recordSetsAfter(createBank0Records(),

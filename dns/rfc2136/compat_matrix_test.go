@@ -177,8 +177,8 @@ func (c *compatTest) mustReadZone(p *rfc2136.Publisher) dns.Snapshot {
 	if err != nil {
 		c.Fatalf("Read: %v", err)
 	}
-	if snapshot.Blind != "" {
-		c.Fatalf("the zone was read incompletely: %s", snapshot.Blind)
+	if snapshot.Unread != "" {
+		c.Fatalf("the zone was read incompletely: %s", snapshot.Unread)
 	}
 	return snapshot
 }

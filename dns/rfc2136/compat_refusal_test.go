@@ -187,9 +187,9 @@ func testTransferRefused(c *compatTest) {
 	if err != nil {
 		c.Fatalf("Read: %v", err)
 	}
-	if !strings.Contains(snapshot.Blind, "BADKEY") && !strings.Contains(snapshot.Blind, "NOTAUTH") &&
-		!strings.Contains(snapshot.Blind, "REFUSED") {
-		c.Errorf("the server's response is not reported: %q", snapshot.Blind)
+	if !strings.Contains(snapshot.Unread, "BADKEY") && !strings.Contains(snapshot.Unread, "NOTAUTH") &&
+		!strings.Contains(snapshot.Unread, "REFUSED") {
+		c.Errorf("the server's response is not reported: %q", snapshot.Unread)
 	}
 	c.assertSameRecords("the publisher reads", flattenRecordSets(snapshot.Sets), flattenRecordSets(recordSetsAfter(createBank0Records(),
 		createSRVRecords())))

@@ -168,8 +168,8 @@ func assertKeyPermissions(t *testing.T, c *compatTest) {
 		}
 	}
 	for _, zone := range []string{guideZone, guideReverseZone} {
-		if snapshot, err := p.Read(t.Context(), zone, nil); err != nil || snapshot.Blind != "" {
-			t.Errorf("reading %s: %v %s", zone, err, snapshot.Blind)
+		if snapshot, err := p.Read(t.Context(), zone, nil); err != nil || snapshot.Unread != "" {
+			t.Errorf("reading %s: %v %s", zone, err, snapshot.Unread)
 		}
 	}
 	if got := c.runDig("+short", "www."+guideZone); got != "192.0.2.1" {

@@ -32,10 +32,10 @@ type Config struct {
 	Server string // host:port of the primary
 	// Zone restricts calls to this zone on the server, which may be a parent of the deployment's zone. If it is empty, any zone is
 	// allowed, for example several reverse zones.
-	Zone     string
-	Key      Key  // signs updates and queries; if unset, the server must authorise by address
-	Transfer Key  // signs transfers; defaults to Key
-	Blind    bool // read with queries only, without attempting a transfer
+	Zone        string
+	Key         Key  // signs updates and queries; if unset, the server must authorise by address
+	Transfer    Key  // signs transfers; defaults to Key
+	QueriesOnly bool // read with queries only, without attempting a transfer
 
 	Timeout  time.Duration // for connecting and for replies; defaults to DefaultTimeout
 	Attempts int           // per message, on transient failures; defaults to DefaultAttempts

@@ -15,7 +15,7 @@ import (
 )
 
 // Read transfers the whole zone. If the server refuses, Read queries the names, their ownership records, and any CNAMEs, wildcards and
-// delegations that affect them, and explains the limits in Snapshot.Blind. Answers synthesised from wildcards are omitted.
+// delegations that affect them, and explains the limits in Snapshot.Unread. Answers synthesised from wildcards are omitted.
 func (p *Publisher) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
 	zone, err := p.validateZone("read", zone)
 	if err != nil {
@@ -25,7 +25,7 @@ func (p *Publisher) Read(ctx context.Context, zone string, names []string) (dns.
 		return dns.Snapshot{}, fmt.Errorf("reading DNS zone %s: %w", zone, context.Cause(ctx))
 	}
 	var refused error
-	if !p.cfg.Blind {
+	if !p.cfg.QueriesOnly {
 		var snapshot dns.Snapshot
 		if snapshot, err = p.transferZone(ctx, zone); err == nil || !isTransferRefused(err) {
 			return snapshot, err
@@ -37,7 +37,7 @@ func (p *Publisher) Read(ctx context.Context, zone string, names []string) (dns.
 		return dns.Snapshot{}, err // this also explains the refused transfer: a wrong zone or key
 	}
 	if refused != nil {
-		snapshot.Blind += "; " + p.refineTransferRefusal(refused).Error()
+		snapshot.Unread += "; " + p.refineTransferRefusal(refused).Error()
 	}
 	return snapshot, nil
 }
@@ -95,15 +95,15 @@ func (p *Publisher) readByQueries(ctx context.Context, zone string, names []stri
 			return dns.Snapshot{}, err
 		}
 		found.addRecord(before) // the planner needs the apex to distinguish the zone's NS records from delegations
-		snapshot := dns.Snapshot{Serial: before.Serial, Sets: found.sortedSets(), Blind: caveat}
+		snapshot := dns.Snapshot{Serial: before.Serial, Sets: found.sortedSets(), Unread: caveat}
 		if r.anyRefused {
-			snapshot.Blind += ". The server does not support ANY queries, so quorate cannot detect conflicting records of other types"
+			snapshot.Unread += ". The server does not support ANY queries, so quorate cannot detect conflicting records of other types"
 		}
 		switch {
 		case before.Serial == after.Serial:
 			return snapshot, nil
 		case try == maxReadAttempts:
-			snapshot.Blind += ". The zone changed while it was being read"
+			snapshot.Unread += ". The zone changed while it was being read"
 			return snapshot, nil
 		}
 		before = after

@@ -52,7 +52,7 @@ func TestReadFallsBackToQueries(t *testing.T) {
 			for _, label := range []string{"bank-0.use1", "bank-1.use1", "bank-2.use1", "bank-0.usw1", "bank-0.euw1"} {
 				names = append(names, label+"."+testZone)
 			}
-			p := server.newPublisher(server.useInMemoryConn, func(c *rfc2136.Config) { c.Blind = refusal.rcode == 0 })
+			p := server.newPublisher(server.useInMemoryConn, func(c *rfc2136.Config) { c.QueriesOnly = refusal.rcode == 0 })
 			snapshot, err := p.Read(t.Context(), testZone, names)
 			if err != nil {
 				t.Fatal(err)
@@ -72,7 +72,7 @@ func TestReadFallsBackToQueries(t *testing.T) {
 			if !slices.Equal(got, want) || snapshot.Serial != 1 {
 				t.Errorf("got serial %d and\n%s", snapshot.Serial, strings.Join(got, "\n"))
 			}
-			fmt.Fprintf(&output, "%s: %s\n", test.name, snapshot.Blind)
+			fmt.Fprintf(&output, "%s: %s\n", test.name, snapshot.Unread)
 		})
 	}
 	golden.Assert(t, output.String(), "blind-transfer.golden")
@@ -177,7 +177,7 @@ func TestReadRetriesWhenZoneChanges(t *testing.T) {
 		if err != nil || len(snapshot.Sets) != 2 {
 			t.Errorf("%d changes: got %v, %v", changes, snapshot, err)
 		}
-		fmt.Fprintf(&output, "%d changes: %s\n", changes, snapshot.Blind)
+		fmt.Fprintf(&output, "%d changes: %s\n", changes, snapshot.Unread)
 	}
 	golden.Assert(t, output.String(), "blind-changing.golden")
 }
@@ -210,7 +210,7 @@ func TestSeparateTransferKey(t *testing.T) {
 	}
 	p = server.newPublisher(func(c *rfc2136.Config) { c.Transfer, _ = rfc2136.NewKey("other.", "", testSecret) })
 	snapshot, err := p.Read(t.Context(), testZone, nil) // Knot DNS replies BADKEY if its ACL denies a key
-	if err != nil || !strings.Contains(snapshot.Blind, "BADKEY") {
+	if err != nil || !strings.Contains(snapshot.Unread, "BADKEY") {
 		t.Errorf("got %v, %v", snapshot, err)
 	}
 }

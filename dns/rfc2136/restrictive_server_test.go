@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/dns/rfc2136"
 )
 
-func withoutTransfer(c *rfc2136.Config) { c.Blind = true }
+func withoutTransfer(c *rfc2136.Config) { c.QueriesOnly = true }
 
 func changeSetNames(sets []dns.ChangeSet) []string {
 	var names []string
@@ -44,7 +44,7 @@ func TestServerRefusesANYQueries(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		golden.Assert(t, snapshot.Blind+"\n", "blind-any.golden")
+		golden.Assert(t, snapshot.Unread+"\n", "blind-any.golden")
 		count := 0
 		for _, s := range snapshot.Sets {
 			if s.Type == dns.TypeA || s.Type == dns.TypeAAAA {

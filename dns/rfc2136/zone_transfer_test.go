@@ -138,9 +138,9 @@ func TestTransferWithUnsignedIntermediateMessages(t *testing.T) {
 			return s.addSigned([]string{soaLine})
 		})
 		snapshot, err := server.newPublisher().Read(t.Context(), testZone, nil)
-		if want := 1 + 30 + 30*gap; err != nil || len(snapshot.Sets) != want || snapshot.Serial != 7 || snapshot.Blind != "" {
+		if want := 1 + 30 + 30*gap; err != nil || len(snapshot.Sets) != want || snapshot.Serial != 7 || snapshot.Unread != "" {
 			t.Errorf("%d unsigned messages in a row: %d sets, serial %d, %q, %v; want %d sets", gap, len(snapshot.Sets), snapshot.Serial,
-				snapshot.Blind, err, want)
+				snapshot.Unread, err, want)
 		}
 	}
 }

@@ -41,7 +41,7 @@ type stateEnvelope struct {
 type savedState struct {
 	Deployment string         `json:"deployment"`
 	Zone       string         `json:"zone"`
-	Kept       time.Time      `json:"kept"`   // when the state was saved
+	Saved      time.Time      `json:"kept"`   // when the state was saved
 	Serial     uint32         `json:"serial"` // the served serial; see serialRestartMargin
 	Clusters   []savedCluster `json:"clusters"`
 	Seeds      []savedSeed    `json:"seeds,omitempty"` // in order; empty if unknown
@@ -110,9 +110,9 @@ func decodeSavedState(data []byte) (savedState, error) {
 	if err := json.Unmarshal(envelope.State, &saved); err != nil {
 		return savedState{}, errors.New("the saved state is corrupt, or was not written by a quorate DNS server")
 	}
-	if saved.Kept.IsZero() { // formats before 1.2 lack the field; use the latest contact
+	if saved.Saved.IsZero() { // formats before 1.2 lack the field; use the latest contact
 		for _, c := range saved.Clusters {
-			saved.Kept = laterTime(saved.Kept, c.Known)
+			saved.Saved = laterTime(saved.Saved, c.Known)
 		}
 	}
 	return saved, nil
@@ -127,7 +127,7 @@ func (s *Server) exportState() (savedState, bool) {
 	}
 	s.mu.Unlock()
 	out := savedState{
-		Deployment: topology.Metadata.Name, Zone: dns.Canonical(topology.Spec.DNS.Zone), Kept: s.now().UTC(), Serial: s.zone.Serial(),
+		Deployment: topology.Metadata.Name, Zone: dns.Canonical(topology.Spec.DNS.Zone), Saved: s.now().UTC(), Serial: s.zone.Serial(),
 	}
 	for _, seed := range seeds {
 		out.Seeds = append(out.Seeds, savedSeed(seed))

@@ -52,7 +52,7 @@ func (s *Server) importState(saved savedState) error {
 	defer s.mu.Unlock()
 	var problems *multierror.Error
 	for _, c := range saved.Clusters {
-		if err := s.importClusterState(c, saved.Kept); err != nil {
+		if err := s.importClusterState(c, saved.Saved); err != nil {
 			problems = multierror.Append(problems, fmt.Errorf("ignoring the saved DNS records of cluster %s: %w", c.Name, err))
 		}
 	}

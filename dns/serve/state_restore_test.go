@@ -92,7 +92,7 @@ func TestOldStateFormatDefaultsSaveTime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if known, err := decodeSavedState(data); err != nil || !known.Kept.Equal(newest) {
-		t.Errorf("kept %s, %v; want %s", known.Kept, err, newest)
+	if known, err := decodeSavedState(data); err != nil || !known.Saved.Equal(newest) {
+		t.Errorf("kept %s, %v; want %s", known.Saved, err, newest)
 	}
 }

@@ -70,24 +70,24 @@ func (e *Edit) treatOutdatedAsPresent() {
 
 // ClusterEdit is the planned edit for one cluster.
 type ClusterEdit struct {
-	Cluster string
-	Flavour Flavour
-	Edit    Edit
-	Silent  error // set if the cluster is unreachable, in which case Edit is unknown
+	Cluster     string
+	Flavour     Flavour
+	Edit        Edit
+	Unreachable error // set if the cluster is unreachable, in which case Edit is unknown
 }
 
 // HasChanges reports whether anything would be written.
-func (p ClusterEdit) HasChanges() bool { return p.Silent == nil && p.Edit.HasChanges() }
+func (p ClusterEdit) HasChanges() bool { return p.Unreachable == nil && p.Edit.HasChanges() }
 
 // NeedsManualChange reports whether there is a change that quorate cannot write, because an add-on or operator would revert it or the
 // configuration is outside the cluster.
 func (p ClusterEdit) NeedsManualChange() bool { return p.Flavour.IsAppliedManually() && p.HasChanges() }
 
 // IsRefused reports whether the edit is refused.
-func (p ClusterEdit) IsRefused() bool { return p.Silent == nil && p.Edit.Refusal != nil }
+func (p ClusterEdit) IsRefused() bool { return p.Unreachable == nil && p.Edit.Refusal != nil }
 
 // IsOutOfSync reports whether the cluster is reachable and its entry's state is not Present.
-func (p ClusterEdit) IsOutOfSync() bool { return p.Silent == nil && p.Edit.State != Present }
+func (p ClusterEdit) IsOutOfSync() bool { return p.Unreachable == nil && p.Edit.State != Present }
 
 // Verdict indicates whether the edits of several clusters can be written together.
 type Verdict string

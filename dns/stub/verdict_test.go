@@ -15,7 +15,7 @@ func TestCombinedVerdict(t *testing.T) {
 	absent := ClusterEdit{Cluster: "b", Flavour: Corefile, Edit: Edit{State: Absent, Exists: true, After: "x"}}
 	foreign := ClusterEdit{Cluster: "c", Flavour: Corefile, Edit: Edit{State: Foreign, Refusal: errors.New("taken")}}
 	addOn := ClusterEdit{Cluster: "d", Flavour: EKS, Edit: Edit{State: Absent, Exists: true, After: "x"}}
-	unreachable := ClusterEdit{Cluster: "e", Silent: errors.New("refused")}
+	unreachable := ClusterEdit{Cluster: "e", Unreachable: errors.New("refused")}
 	for _, tt := range []struct {
 		name               string
 		parts              []ClusterEdit

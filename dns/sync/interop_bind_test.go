@@ -149,7 +149,7 @@ func waitForStableZone(t *testing.T, p *servers.TestServer, source *fakeSource) 
 	t.Helper()
 	provider := newRFC2136Provider(t, p)
 	target := sync.Target{Server: p.Address, Zone: p.Zone, Provider: provider}
-	wanted, _, _ := source.Wanted(nil)
+	wanted, _, _ := source.DesiredRecords(nil)
 	var before uint32
 	deadline := time.Now().Add(20 * time.Second)
 	for stableReads := 0; stableReads < 3; {

@@ -8,8 +8,8 @@ import (
 
 // LeaseCluster is the cluster that holds the Lease for leader election.
 type LeaseCluster interface {
-	// Answers reports whether the cluster is reachable.
-	Answers(ctx context.Context) bool
+	// IsReachable reports whether the cluster is reachable.
+	IsReachable(ctx context.Context) bool
 	// Elect calls lead whenever this process holds the Lease, and onNewLeader whenever another does, until ctx is done.
 	Elect(ctx context.Context, lead func(context.Context), onNewLeader func(leader string)) error
 }
@@ -43,7 +43,7 @@ func (e LeaseElector) Lead(ctx context.Context, lead func(context.Context)) erro
 	defer fallback.Wait()
 	defer cancel()
 	fallback.Go(func() {
-		leadWhileLeaseClusterDown(ctx, e.Home.Answers, func(outageCtx context.Context) {
+		leadWhileLeaseClusterDown(ctx, e.Home.IsReachable, func(outageCtx context.Context) {
 			e.Tell(EventLeaseClusterUnreachable, "")
 			lead(outageCtx)
 			if ctx.Err() == nil {

@@ -18,7 +18,7 @@ type fakeLeaseCluster struct {
 	elected     chan struct{}
 }
 
-func (h *fakeLeaseCluster) Answers(context.Context) bool { return !h.unreachable.Load() }
+func (h *fakeLeaseCluster) IsReachable(context.Context) bool { return !h.unreachable.Load() }
 
 func (h *fakeLeaseCluster) Elect(ctx context.Context, lead func(context.Context), heard func(string)) error {
 	heard("another")

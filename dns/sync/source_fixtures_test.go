@@ -60,7 +60,7 @@ func newFakeSource(t *regions.Topology) *fakeSource {
 	return c
 }
 
-func (c *fakeSource) Wanted(unreachable []string) (dns.DesiredZone, <-chan struct{}, error) {
+func (c *fakeSource) DesiredRecords(unreachable []string) (dns.DesiredZone, <-chan struct{}, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.notReadyErr != nil {
@@ -79,8 +79,8 @@ func (c *fakeSource) endpoints() []dns.Endpoint {
 	return out
 }
 
-// Silent catches up with livePods, and takes unreachableProbeDelay if a cluster is unreachable.
-func (c *fakeSource) Silent(ctx context.Context) []string {
+// UnreachableClusters catches up with livePods, and takes unreachableProbeDelay if a cluster is unreachable.
+func (c *fakeSource) UnreachableClusters(ctx context.Context) []string {
 	c.mu.Lock()
 	c.probes++
 	unreachable := slices.Clone(c.unreachable)

@@ -39,7 +39,7 @@ type ZonePlan struct {
 	Server string
 	Zone   string // canonical
 	Serial uint32
-	Blind  string // what could not be read; empty if the whole zone was
+	Unread string // what could not be read; empty if the whole zone was
 	dns.Reconciliation
 	// Err is why the zone could not be read or must not be changed. It wraps any *[dns.DeleteCapError].
 	Err error
@@ -85,7 +85,7 @@ func Read(ctx context.Context, t Target, w dns.DesiredZone) ObservedZones {
 func (t Target) readZone(ctx context.Context, zone string, w dns.DesiredZone) (dns.Snapshot, error) {
 	names := w.OwnerNames()
 	actual, err := t.Provider.Read(ctx, zone, names)
-	if err != nil || actual.Blind == "" {
+	if err != nil || actual.Unread == "" {
 		return actual, err
 	}
 	more := w.UnknownSRVTargets(actual)
@@ -134,7 +134,7 @@ func withoutPTRsToUnpublishableNames(w dns.DesiredZone, plans []ZonePlan) dns.De
 
 func (r ObservedZones) planZone(zone string, w dns.DesiredZone, o dns.Options) ZonePlan {
 	actual := r.snapshots[zone]
-	p := ZonePlan{Server: r.target.Server, Zone: zone, Serial: actual.Serial, Blind: actual.Blind}
+	p := ZonePlan{Server: r.target.Server, Zone: zone, Serial: actual.Serial, Unread: actual.Unread}
 	if p.Reconciliation, p.Err = dns.Reconcile(w, actual, o); p.Err != nil {
 		p.Err = fmt.Errorf("zone %s on DNS server %s: %w", zone, r.target.Server, p.Err)
 	}

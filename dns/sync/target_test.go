@@ -15,7 +15,7 @@ type queryOnlyProvider struct{ *dnstest.Zone }
 
 func (b queryOnlyProvider) Read(ctx context.Context, zone string, names []string) (dns.Snapshot, error) {
 	all, err := b.Zone.Read(ctx, zone, names)
-	all.Blind = "other names"
+	all.Unread = "other names"
 	all.Sets = slices.DeleteFunc(slices.Clone(all.Sets), func(s dns.RecordSet) bool {
 		return !slices.ContainsFunc(names, func(n string) bool { return s.Name == n || s.Name == dns.OwnershipRecordName(n) })
 	})

@@ -52,7 +52,7 @@ func newServerWorker(w *Writer, t Target) *serverWorker {
 func (k *serverWorker) run(ctx context.Context) {
 	k.invalidateObservedZones()
 	for ctx.Err() == nil {
-		_, changed, err := k.w.c.Source.Wanted(nil)
+		_, changed, err := k.w.c.Source.DesiredRecords(nil)
 		k.w.setSourceError(err)
 		if err != nil {
 			if !waitForSignal(ctx, changed, k.w.c.Patience) && ctx.Err() == nil {
@@ -127,16 +127,16 @@ func (k *serverWorker) planChanges(ctx context.Context) ([]ZonePlan, error) {
 		if err := k.readAllZones(ctx); err != nil {
 			return nil, err
 		}
-		k.unreachable, k.probeResult = k.w.c.Source.Silent(ctx), nil
+		k.unreachable, k.probeResult = k.w.c.Source.UnreachableClusters(ctx), nil
 	}
-	w, _, err := k.w.c.Source.Wanted(k.unreachable) // as late as possible
+	w, _, err := k.w.c.Source.DesiredRecords(k.unreachable) // as late as possible
 	if err != nil {
 		return nil, err
 	}
 	k.unread = w.Unread
 	return k.observed.planEachZone(w, func(zone string, wanted dns.DesiredZone) ZonePlan {
 		o := k.w.c.Options
-		o.Gone = k.deleted[zone].setsWithinWindow(k.w.c.Now())
+		o.RecentlyDeleted = k.deleted[zone].setsWithinWindow(k.w.c.Now())
 		p := k.observed.planZone(zone, wanted, o)
 		withheld := 0
 		if p.ExceedsDeleteCap() {
@@ -149,7 +149,7 @@ func (k *serverWorker) planChanges(ctx context.Context) ([]ZonePlan, error) {
 
 // readAllZones returns an error only if no zone can be read.
 func (k *serverWorker) readAllZones(ctx context.Context) error {
-	w, _, err := k.w.c.Source.Wanted(nil) // only the names are used
+	w, _, err := k.w.c.Source.DesiredRecords(nil) // only the names are used
 	if err != nil {
 		return err
 	}

@@ -29,10 +29,10 @@ func (k *serverWorker) recordPlan(p ZonePlan, fresh bool, withheld int) {
 	var drift uint64
 	if fresh {
 		drift = k.recordExternalEdits(log, p)
-		if p.Blind != "" {
-			k.logOnce(p.Zone, "blind", func() { log.Warn("cannot read the full DNS zone", "why", p.Blind) })
+		if p.Unread != "" {
+			k.logOnce(p.Zone, "blind", func() { log.Warn("cannot read the full DNS zone", "why", p.Unread) })
 		}
-		active["blind"] = p.Blind != ""
+		active["blind"] = p.Unread != ""
 	} else {
 		active["blind"] = k.logged[p.Zone]["blind"]
 	}
@@ -46,7 +46,7 @@ func (k *serverWorker) recordPlan(p ZonePlan, fresh bool, withheld int) {
 	s := k.zones[p.Zone]
 	s.Obstacles, s.Withheld, s.Err = len(p.Obstacles), withheld, p.Err
 	if fresh {
-		s.LastRead, s.Serial, s.Blind = k.readAt, p.Serial, p.Blind
+		s.LastRead, s.Serial, s.Unread = k.readAt, p.Serial, p.Unread
 		s.Drift += drift
 	}
 }

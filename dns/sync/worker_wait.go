@@ -38,12 +38,12 @@ func (k *serverWorker) pollUnreachableClusters(ctx context.Context) {
 	}
 	result := make(chan []string, 1)
 	k.probeResult = result
-	go func() { result <- k.w.c.Source.Silent(ctx) }()
+	go func() { result <- k.w.c.Source.UnreachableClusters(ctx) }()
 }
 
 // unreadClustersChanged reports whether the set of unread clusters differs from the last pass.
 func (k *serverWorker) unreadClustersChanged() bool {
-	w, _, err := k.w.c.Source.Wanted(k.unreachable)
+	w, _, err := k.w.c.Source.DesiredRecords(k.unreachable)
 	return err != nil || !slices.Equal(w.Unread, k.unread)
 }
 

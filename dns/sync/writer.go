@@ -14,12 +14,12 @@ import (
 
 // Source provides the desired records.
 type Source interface {
-	// Wanted returns the desired records, treating the given clusters as unread, and a channel that is closed when they change. An error
-	// means that required data has not been read yet, and nothing may be written.
-	Wanted(unreachable []string) (dns.DesiredZone, <-chan struct{}, error)
-	// Silent probes every cluster, and returns those that are unreachable or whose watch is stale, since a watch can hang without an
-	// error. For all other clusters, Wanted is current afterwards.
-	Silent(ctx context.Context) []string
+	// DesiredRecords returns the desired records, treating the given clusters as unread, and a channel that is closed when they change. An
+	// error means that required data has not been read yet, and nothing may be written.
+	DesiredRecords(unreachable []string) (dns.DesiredZone, <-chan struct{}, error)
+	// UnreachableClusters probes every cluster, and returns those that are unreachable or whose watch is stale, since a watch can hang
+	// without an error. For all other clusters, DesiredRecords is current afterwards.
+	UnreachableClusters(ctx context.Context) []string
 }
 
 // Elector elects one of several processes as the writer.
@@ -153,7 +153,7 @@ type ZoneStatus struct {
 	LastWritten  time.Time // zero if nothing was written yet
 	LastRight    time.Time // when the zone was last in sync, ignoring obstacles; zero if never
 	Serial       uint32    // at LastRead
-	Blind        string    // what could not be read
+	Unread       string    // what could not be read
 	Changed      uint64    // record sets written
 	Conflicts    uint64    // names that another writer changed concurrently
 	Drift        uint64    // external edits of our names, each counted when first seen

@@ -98,7 +98,7 @@ func (w *writerSimulation) editRecordExternally(name, previous, value string) {
 
 // assertZoneMatchesClusters checks that the zone holds exactly the desired records and the foreign one.
 func (w *writerSimulation) assertZoneMatchesClusters(foreign dns.RecordSet) {
-	want, _, _ := w.actual.Wanted(nil)
+	want, _, _ := w.actual.DesiredRecords(nil)
 	wanted := map[string][]string{foreign.Name + string(foreign.Type): foreign.Values}
 	for _, s := range want.Sets {
 		wanted[s.Name+string(s.Type)] = s.Values

@@ -151,7 +151,7 @@ func TestApplyDeletesPTRFirstAndAddsItLast(t *testing.T) {
 	c := newFakeSource(mustParseTopology(t))
 	c.pods = map[regions.ReplicaID]string{replicaID("w1", 0): "10.0.0.1"}
 	change := func() []sync.Outcome {
-		w, _, err := c.Wanted(nil)
+		w, _, err := c.DesiredRecords(nil)
 		if err != nil {
 			t.Fatal(err)
 		}

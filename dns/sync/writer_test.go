@@ -178,7 +178,7 @@ func TestWriterWithStaleWatchKeepsNewerRecords(t *testing.T) {
 
 func syncZoneOnce(t testing.TB, c *fakeSource, s *fakeDNSServer) {
 	t.Helper()
-	w, _, err := c.Wanted(nil)
+	w, _, err := c.DesiredRecords(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -194,11 +194,11 @@ func syncZoneOnce(t testing.TB, c *fakeSource, s *fakeDNSServer) {
 func TestPlanAfterReadKeepsConcurrentChanges(t *testing.T) {
 	c, s := newFakeSource(mustParseTopology(t)), newFakeDNSServer(t, "bank.example.com.")
 	syncZoneOnce(t, c, s)
-	before, _, _ := c.Wanted(nil)
+	before, _, _ := c.DesiredRecords(nil)
 	c.pods[replicaID("n1", 0)] = "10.7.7.7"
 	syncZoneOnce(t, c, s)
 	read := sync.Read(t.Context(), sync.Target{Server: "ns:53", Zone: zoneNameOf(s), Provider: s}, before)
-	now, _, _ := c.Wanted(nil)
+	now, _, _ := c.DesiredRecords(nil)
 	if p := read.Plan(now, dns.Options{})[0]; p.Err != nil || len(p.Sets) != 0 {
 		t.Errorf("planned: %+v", p)
 	}

@@ -28,7 +28,7 @@ func (l Layout) EvictionsLosingQuorum(budgets []DisruptionBudget) []ReplicaID {
 }
 
 func (l Layout) groupEvictionsLosingQuorum(budgets []DisruptionBudget) []ReplicaID {
-	margin := l.groupFaultTolerance(nil, 0).Slack
+	margin := l.groupFaultTolerance(nil, 0).QuorumMargin
 	p := newVoterPlacement(l)
 	const source, sink, firstRegion = 0, 1, 2
 	firstZone := firstRegion + len(p.zones)

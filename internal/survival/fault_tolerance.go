@@ -35,8 +35,8 @@ const (
 type FaultTolerance struct {
 	// Survives reports, for each of FailureKinds, whether any single such failure is tolerated without an outage.
 	Survives map[Failure]bool `json:"survives"`
-	// Slack is the quorum margin: how many more voters can be lost in the worst case. It is negative if quorum is lost.
-	Slack int `json:"slack"`
+	// QuorumMargin is the quorum margin: how many more voters can be lost in the worst case. It is negative if quorum is lost.
+	QuorumMargin int `json:"slack"`
 	// Conditional is true if the result holds only if the replicas form one database, which the profile cannot verify.
 	Conditional bool `json:"conditional,omitempty"`
 	// LimitedBy is LimitSystemRanges or LimitReplicationRules if the layout's baseline (see Layout.Baseline) would tolerate a larger
@@ -88,4 +88,4 @@ func (e FaultTolerance) LargestTolerated() Failure {
 }
 
 // HasQuorum reports whether the database still has quorum.
-func (e FaultTolerance) HasQuorum() bool { return e.Slack >= 0 }
+func (e FaultTolerance) HasQuorum() bool { return e.QuorumMargin >= 0 }

@@ -43,8 +43,8 @@ type Member struct {
 type Layout struct {
 	Model  Model
 	Voters int // N of model ranges; model quorum-group counts the members instead
-	// Promise is the survival goal, survive.failure. It determines how model ranges places voters.
-	Promise Failure
+	// Goal is the survival goal, survive.failure. It determines how model ranges places voters.
+	Goal Failure
 	// Replication is what the database itself reports, and overrides Voters and the member count: for model ranges its rules, all of
 	// which must tolerate a failure, and for model quorum-group its one group.
 	Replication    []ReplicationRule
@@ -75,7 +75,7 @@ func (l Layout) LargestTolerated(maxDown int) Failure {
 // because the goal determines voter placement.
 func (l Layout) StrongestGoal(limit Failure) Failure {
 	for _, f := range slices.Backward(FailureKinds()) {
-		if l.Promise = f; limit.Covers(f) && l.FaultTolerance(nil).Survives[f] {
+		if l.Goal = f; limit.Covers(f) && l.FaultTolerance(nil).Survives[f] {
 			return f
 		}
 	}
@@ -88,7 +88,7 @@ func (l Layout) computeFaultTolerance(down map[ReplicaID]bool, anyDown int) Faul
 	for _, group := range groups[1:] {
 		worst = worst.intersect(group.groupFaultTolerance(down, anyDown))
 	}
-	if slices.ContainsFunc(l.Replication, func(r ReplicationRule) bool { return r.Placing != nil }) {
+	if slices.ContainsFunc(l.Replication, func(r ReplicationRule) bool { return r.Placement != nil }) {
 		worst.Survives[FailureRegion] = false // unbalanced ranges may also have fewer voters than their rule specifies
 	}
 	baseline := worst.LargestTolerated()
@@ -125,7 +125,7 @@ func (l Layout) groupFaultTolerance(down map[ReplicaID]bool, anyDown int) FaultT
 		lost[i] = down[m.ID]
 	}
 	gone := p.newTally(p.countByZone(func(i int) bool { return lost[i] }))
-	e.Slack = p.quorumMargin(lost, gone, nil, anyDown)
+	e.QuorumMargin = p.quorumMargin(lost, gone, nil, anyDown)
 	for _, f := range FailureKinds() {
 		e.Survives[f] = len(l.Members) > 0 && !slices.ContainsFunc(p.failureDomains(f), func(domain []int) bool {
 			return p.quorumMargin(lost, gone, domain, anyDown) < 0
@@ -154,5 +154,5 @@ func (e FaultTolerance) String() string {
 	if e.LimitedBy != "" {
 		limit = ", limited by its " + e.LimitedBy
 	}
-	return fmt.Sprintf("%s (quorum margin %d%s)%s", what, e.Slack, limit, e.Condition())
+	return fmt.Sprintf("%s (quorum margin %d%s)%s", what, e.QuorumMargin, limit, e.Condition())
 }

@@ -10,7 +10,7 @@ import (
 type layoutShape [][]int
 
 func (s layoutShape) toLayout(model Model, voters int, goal Failure) Layout {
-	l := Layout{Model: model, Voters: voters, Promise: goal}
+	l := Layout{Model: model, Voters: voters, Goal: goal}
 	for r, zones := range s {
 		ordinal := 0
 		for z, n := range zones {
@@ -103,8 +103,9 @@ func TestFaultToleranceOfDocumentedLayouts(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			e := tt.layout.WorstFaultTolerance(tt.down)
-			if e.LargestTolerated() != tt.want || e.Slack != tt.slack {
-				t.Errorf("with any %d down: %s and quorum margin %d, want %s and %d", tt.down, e.LargestTolerated(), e.Slack, tt.want,
+			if e.LargestTolerated() != tt.want || e.QuorumMargin != tt.slack {
+				t.Errorf("with any %d down: %s and quorum margin %d, want %s and %d", tt.down, e.LargestTolerated(), e.QuorumMargin,
+					tt.want,
 					tt.slack)
 			}
 			if got := tt.layout.LargestTolerated(tt.down); got != tt.want {
@@ -122,7 +123,7 @@ func TestFaultToleranceCountsOnlyDownMembers(t *testing.T) {
 	id := l.Members[4].ID
 	one := l.FaultTolerance(map[ReplicaID]bool{id: true})
 	same := l.FaultTolerance(map[ReplicaID]bool{id: true, {Cluster: "elsewhere", Pool: "db"}: true, l.Members[0].ID: false})
-	if one.Slack != same.Slack || !maps.Equal(one.Survives, same.Survives) || one.Slack != 1 {
+	if one.QuorumMargin != same.QuorumMargin || !maps.Equal(one.Survives, same.Survives) || one.QuorumMargin != 1 {
 		t.Errorf("%v differs from %v", one, same)
 	}
 }

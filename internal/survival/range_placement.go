@@ -28,12 +28,12 @@ func (p RangePlacement) String() string {
 
 // AsReplicationRule returns the rule that models these ranges: all their voters may be in one region.
 func (p RangePlacement) AsReplicationRule(voters int) ReplicationRule {
-	return ReplicationRule{Of: p.String(), Voters: voters, OneRegion: true, Placing: &p}
+	return ReplicationRule{Of: p.String(), Voters: voters, OneRegion: true, Placement: &p}
 }
 
 // RulesAfterRebalancing returns the rules that remain once all ranges are spread across regions.
 func RulesAfterRebalancing(rules []ReplicationRule) []ReplicationRule {
-	return slices.DeleteFunc(slices.Clone(rules), func(r ReplicationRule) bool { return r.Placing != nil })
+	return slices.DeleteFunc(slices.Clone(rules), func(r ReplicationRule) bool { return r.Placement != nil })
 }
 
 // votersThatFit returns the voters that a range has. With too few members, that is a smaller, odd number (cockroach,

@@ -12,8 +12,8 @@ type ReplicationRule struct {
 	Voters int    `json:"voters"`
 	// OneRegion is true if all voters are in one region, whose loss makes this data unavailable.
 	OneRegion bool `json:"one_region,omitempty"`
-	// Placing is set if this is not a real rule, but models the ranges that are not rebalanced yet.
-	Placing *RangePlacement `json:"placing,omitempty"`
+	// Placement is set if this is not a real rule, but models the ranges that are not rebalanced yet.
+	Placement *RangePlacement `json:"placing,omitempty"`
 	// System is true if the rule applies to system ranges, which have fewer voters while the database has too few members.
 	System bool `json:"system,omitempty"`
 	// VotersFrom names the rule from which Voters is inherited, if any.
@@ -54,7 +54,7 @@ func (r ReplicationRule) kindWithinVoterCount() string {
 		constraints = r.Constraints.Text
 	}
 	kind := []byte("00000")
-	for i, sortsLater := range []bool{!r.OneRegion, r.Placing != nil, r.Constraints == nil, r.System, r.VotersFrom != ""} {
+	for i, sortsLater := range []bool{!r.OneRegion, r.Placement != nil, r.Constraints == nil, r.System, r.VotersFrom != ""} {
 		if sortsLater {
 			kind[i]++
 		}
@@ -133,24 +133,25 @@ func (l Layout) withEachRule(rules []ReplicationRule) []Layout {
 func (l Layout) withRule(rule ReplicationRule) Layout {
 	l.Replication, l.SystemVoters, l.Voters, l.votersReported, l.constraints = nil, 0, rule.Voters, true, rule.Constraints
 	if rule.System {
-		l.Voters, l.Promise = l.votersThatFit(rule.Voters), FailureRegion
+		l.Voters, l.Goal = l.votersThatFit(rule.Voters), FailureRegion
 	}
 	if rule.OneRegion {
-		l.Promise = FailureZone
+		l.Goal = FailureZone
 	}
 	return l
 }
 
 // CanTolerateRegionLoss reports whether a rule allows a placement that tolerates the loss of any one region.
 func (l Layout) CanTolerateRegionLoss(rule ReplicationRule) bool {
-	l.Promise = FailureRegion
+	l.Goal = FailureRegion
 	return l.withRule(rule).FaultTolerance(nil).Survives[FailureRegion]
 }
 
 // intersect returns the fault tolerance that holds under both e and other.
 func (e FaultTolerance) intersect(other FaultTolerance) FaultTolerance {
 	out := e
-	out.Slack, out.Survives, out.Conditional = min(e.Slack, other.Slack), map[Failure]bool{}, e.Conditional || other.Conditional
+	out.QuorumMargin, out.Survives, out.Conditional = min(e.QuorumMargin, other.QuorumMargin), map[Failure]bool{}, e.Conditional ||
+		other.Conditional
 	for f, survives := range e.Survives {
 		out.Survives[f] = survives && other.Survives[f]
 	}
@@ -174,5 +175,5 @@ func (l Layout) WeakestRule() (ReplicationRule, bool) {
 // isWeakerThan compares the largest tolerated failure first, and then the quorum margin.
 func (e FaultTolerance) isWeakerThan(than FaultTolerance) bool {
 	strength := func(e FaultTolerance) int { return slices.Index(FailureKinds(), e.LargestTolerated()) }
-	return cmp.Or(strength(e)-strength(than), e.Slack-than.Slack) < 0
+	return cmp.Or(strength(e)-strength(than), e.QuorumMargin-than.QuorumMargin) < 0
 }

@@ -9,7 +9,7 @@ import (
 
 // threeRegionLayout has three replicas per region, each in its own zone.
 func threeRegionLayout() Layout {
-	l := Layout{Model: ModelRanges, Voters: 5, Promise: FailureRegion}
+	l := Layout{Model: ModelRanges, Voters: 5, Goal: FailureRegion}
 	for _, region := range []string{"a", "b", "c"} {
 		for i, zone := range []string{"1", "2", "3"} {
 			l.Members = append(l.Members, Member{ID: ReplicaID{Cluster: region, Pool: "bank", Ordinal: i}, Region: region, Zone: zone})
@@ -68,7 +68,7 @@ func TestFailureMustBeToleratedByEveryRule(t *testing.T) {
 		all, down := threeRegionLayout(), rapid.IntRange(0, 3).Draw(r, "down")
 		all.Replication = rules
 		together := all.WorstFaultTolerance(down)
-		want := FaultTolerance{Slack: 99, Survives: map[Failure]bool{FailureNode: true, FailureZone: true, FailureRegion: true}}
+		want := FaultTolerance{QuorumMargin: 99, Survives: map[Failure]bool{FailureNode: true, FailureZone: true, FailureRegion: true}}
 		for _, rule := range rules {
 			alone := threeRegionLayout()
 			alone.Replication = []ReplicationRule{rule}
@@ -91,7 +91,7 @@ func TestQuorumMarginUsesReportedVoters(t *testing.T) {
 		if voters > 0 {
 			l.Replication = []ReplicationRule{{Of: "the member list", Voters: voters}}
 		}
-		assert.Equal(t, l.FaultTolerance(nil).Slack, slack, "%d voters", voters)
+		assert.Equal(t, l.FaultTolerance(nil).QuorumMargin, slack, "%d voters", voters)
 	}
 }
 
@@ -117,7 +117,7 @@ func TestSystemRangesLimitFaultTolerance(t *testing.T) {
 		l := test.shape.toLayout(ModelRanges, test.voters, FailureRegion)
 		l.SystemVoters, l.Replication = 5, DistinctRules(test.rules)
 		got := l.WorstFaultTolerance(test.down)
-		assert.Check(t, got.LargestTolerated() == test.want && got.Slack == test.margin && got.LimitedBy == test.limitedBy,
+		assert.Check(t, got.LargestTolerated() == test.want && got.QuorumMargin == test.margin && got.LimitedBy == test.limitedBy,
 			"%s: %s", name, got)
 		assert.Check(t, l.Baseline().WorstFaultTolerance(test.down).Survives[FailureRegion], name)
 	}

@@ -30,7 +30,7 @@ func newVoterPlacement(l Layout) *voterPlacement {
 		p.computeVoterLimits(len(l.Members), false)
 	} else {
 		p.voters = max(1, l.Voters)
-		p.computeVoterLimits(maxVotersPerRegion(p.voters, l.Promise), true)
+		p.computeVoterLimits(maxVotersPerRegion(p.voters, l.Goal), true)
 	}
 	if len(selectors) > 0 {
 		p.raiseVoterLimits(selectors)

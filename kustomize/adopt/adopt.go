@@ -25,9 +25,9 @@ type Cluster struct {
 	NodeZones    map[string]string
 	// Domain is the cluster domain, such as cluster.local, or empty if it could not be read.
 	Domain string
-	// Offers (the cluster's resources) and Policies (the namespace's NetworkPolicies) are only read for a multi-region expansion.
-	Offers   regions.ClusterResources
-	Policies []map[string]any
+	// Resources (the cluster's resources) and Policies (the namespace's NetworkPolicies) are only read for a multi-region expansion.
+	Resources regions.ClusterResources
+	Policies  []map[string]any
 	// HasClass records which ReferencedClasses exist in a cluster of Options.Into. A failed lookup has no entry.
 	HasClass map[ClassRef]bool
 	// CronJobs are those of the namespace. CronJobsForbidden is set if listing them was denied.
@@ -39,16 +39,16 @@ type Cluster struct {
 type Options struct {
 	// Name is the deployment's name. It defaults to the StatefulSet's.
 	Name string
-	// Sets are the StatefulSets to adopt. It may be empty if there is only one.
-	Sets []string
+	// StatefulSets are the StatefulSets to adopt. It may be empty if there is only one.
+	StatefulSets []string
 	// Zone is the DNS zone in which the replicas get additional names.
 	Zone string
-	// Authorities are the authoritative DNS servers of the zone, as host:port.
-	Authorities []string
+	// DNSServers are the authoritative DNS servers of the zone, as host:port.
+	DNSServers []string
 	// Model is the quorum model of an unrecognised database, if known.
 	Model string
-	// Unasked, if set, is the reason why the profile's commands cannot run in the container. The generic profile is then used.
-	Unasked string
+	// HooksUnusable, if set, is the reason why the profile's commands cannot run in the container. The generic profile is then used.
+	HooksUnusable string
 	// Into are the clusters to expand the database to.
 	Into []Cluster
 	// Replicas has the target replica counts by cluster name. Omitted clusters get a computed count.
@@ -68,15 +68,15 @@ type Result struct {
 }
 
 // AmbiguousStatefulSetError means that several StatefulSets, or none, could be the database.
-type AmbiguousStatefulSetError struct{ Sets []string }
+type AmbiguousStatefulSetError struct{ StatefulSets []string }
 
 // Error lists the candidates.
 func (a *AmbiguousStatefulSetError) Error() string {
-	if len(a.Sets) == 0 {
+	if len(a.StatefulSets) == 0 {
 		return "no StatefulSet found in these namespaces: select the database's namespaces with --namespace"
 	}
 	return "cannot determine which StatefulSet is the database; select it with --statefulset (repeatable). Candidates: " +
-		strings.Join(a.Sets, ", ")
+		strings.Join(a.StatefulSets, ", ")
 }
 
 // NotAdoptableError lists the problems to fix before adoption, each with advice.
@@ -91,7 +91,7 @@ func (u *NotAdoptableError) Unwrap() error { return u.Problems }
 // GenerateFiles returns the topology and the base. The output does not depend on the order of the objects, and omits the fields that
 // quorate sets, so it is the same after adoption. The error is an AmbiguousStatefulSetError or a NotAdoptableError.
 func GenerateFiles(clusters []Cluster, o Options) (Result, error) {
-	statefulSets, err := selectStatefulSets(clusters, o.Sets)
+	statefulSets, err := selectStatefulSets(clusters, o.StatefulSets)
 	if err != nil {
 		return Result{}, err
 	}
@@ -150,7 +150,7 @@ func selectStatefulSets(clusters []Cluster, wanted []string) ([]string, error) {
 	existing = slices.Compact(existing)
 	if len(wanted) == 0 {
 		if len(existing) != 1 {
-			return nil, &AmbiguousStatefulSetError{Sets: existing}
+			return nil, &AmbiguousStatefulSetError{StatefulSets: existing}
 		}
 		return existing, nil
 	}

@@ -88,7 +88,7 @@ func TestGenerateFilesGolden(t *testing.T) {
 		"spec": map[string]any{"maxUnavailable": int64(1), "selector": map[string]any{"matchLabels": map[string]any{"app": "db"}}},
 	})
 	result, err := adopt.GenerateFiles(cs, adopt.Options{
-		Zone: "db.example.com", Authorities: []string{"10.0.0.53:53"},
+		Zone: "db.example.com", DNSServers: []string{"10.0.0.53:53"},
 		Model: "quorum-group",
 	})
 	if err != nil {
@@ -145,7 +145,7 @@ func TestMultipleStatefulSetsRequireSelection(t *testing.T) {
 	if _, err := adopt.GenerateFiles(cs, adopt.Options{Zone: "db.example.com"}); err == nil || !strings.Contains(err.Error(), "cache, db") {
 		t.Errorf("%v: want both named", err)
 	}
-	if _, err := adopt.GenerateFiles(cs, adopt.Options{Zone: "db.example.com", Sets: []string{"db"}}); err != nil {
+	if _, err := adopt.GenerateFiles(cs, adopt.Options{Zone: "db.example.com", StatefulSets: []string{"db"}}); err != nil {
 		t.Error(err)
 	}
 }

@@ -24,9 +24,9 @@ func TestActiveCertRotatorsBlockExpansion(t *testing.T) {
 	selfSignedChart(t, "spec:\n  schedule:", suspendedButRunning).assertRefused(t, rotatorCronJobNames)
 
 	generic := selfSignedChart(t)
-	generic.Unasked = "no root certificate"
+	generic.HooksUnusable = "no root certificate"
 	generic.assertRefused(t, rotatorCronJobNames)
-	generic.assertRefused(t, generic.Unasked)
+	generic.assertRefused(t, generic.HooksUnusable)
 
 	generic.Into = nil
 	result, err := adopt.GenerateFiles(generic.sources, generic.Options)

@@ -63,8 +63,8 @@ func detectDatabase(clusters []clusterInventory, statefulSets []string, o Option
 		return db
 	case len(statefulSets) > 1 || !allEqual(configs) || db.container == "":
 		db.genericReason = "detected " + config.title + ", but its startup configuration differs between clusters or StatefulSets"
-	case config.unsupportedReason != "" || o.Unasked != "":
-		db.genericReason = "detected " + config.title + ", but " + cmp.Or(config.unsupportedReason, o.Unasked)
+	case config.unsupportedReason != "" || o.HooksUnusable != "":
+		db.genericReason = "detected " + config.title + ", but " + cmp.Or(config.unsupportedReason, o.HooksUnusable)
 	default:
 		db.profile, db.advertised, db.certDir = config.profile, config.advertised, config.certDir
 		db.tlsFiles = config.tlsFiles

@@ -169,10 +169,10 @@ func (w *regionExpansion) prepareNewClusters() {
 func (w *regionExpansion) checkNodeRegions() {
 	first := map[string]clusterInventory{} // by node region
 	for _, c := range w.clusters {
-		if len(c.Offers.Nodes) == 0 {
+		if len(c.Resources.Nodes) == 0 {
 			continue
 		}
-		nodeRegion := c.Offers.Nodes[0].Labels[corev1.LabelTopologyRegion]
+		nodeRegion := c.Resources.Nodes[0].Labels[corev1.LabelTopologyRegion]
 		switch other, known := first[nodeRegion]; {
 		case nodeRegion == "":
 		case known && other.Region != c.Region:
@@ -217,7 +217,7 @@ func (w *regionExpansion) patchRoleBindingNamespaces(c *clusterInventory) {
 func (w *regionExpansion) checkNodeAffinity(c *clusterInventory, sts map[string]any) {
 	pods, _ := parsePodTemplate(w.clusters[0], sts) // detection already parsed it
 	wanted := nodeaffinity.NewRequiredNodeAffinity(pods.Spec.NodeSelector, pods.Spec.Affinity)
-	if len(c.Offers.Nodes) > 0 && !slices.ContainsFunc(c.Offers.Nodes, func(n regions.NodeHeadroom) bool {
+	if len(c.Resources.Nodes) > 0 && !slices.ContainsFunc(c.Resources.Nodes, func(n regions.NodeHeadroom) bool {
 		fits, err := wanted.Match(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels}})
 		return fits && err == nil
 	}) {

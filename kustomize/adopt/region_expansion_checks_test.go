@@ -31,7 +31,7 @@ func objectSpec(object map[string]any) map[string]any { return object["spec"].(m
 func TestImmutableFieldsChangeOnlyInNewClusters(t *testing.T) {
 	m := newExpansionFixture(t, etcdScriptManifest, "accessModes:", "storageClassName: gp3\n      accessModes:", "replicas: 3",
 		"replicas: 5")
-	m.Into[1].Offers.StorageClasses = []regions.StorageClass{{Name: "gp3"}}
+	m.Into[1].Resources.StorageClasses = []regions.StorageClass{{Name: "gp3"}}
 	a := m.mustExpand(t)
 	assert.Check(t, a.notesContain("OrderedReady") && a.notesContain(`use1 has no StorageClass "gp3"`) &&
 		!a.notesContain("euw1 has no"), a.notes)
@@ -72,7 +72,7 @@ func TestClusterSpecificSettingsAreNoted(t *testing.T) {
 		"ConfigMap absent": newExpansionFixture(t, etcdScriptManifest, spec, "      volumes: [{name: v, configMap: {name: absent}}]\n"+
 			spec),
 	} {
-		m.Into[0].Offers.Nodes = []regions.NodeHeadroom{{Name: "a", Labels: map[string]string{"pool": "east"}}}
+		m.Into[0].Resources.Nodes = []regions.NodeHeadroom{{Name: "a", Labels: map[string]string{"pool": "east"}}}
 		a := m.mustExpand(t)
 		assert.Check(t, a.notesContain(wantText), "%s: %q", wantText, a.notes)
 	}
@@ -103,7 +103,8 @@ func TestNodeRegionLabelsAreChecked(t *testing.T) {
 	withNodeRegions := func(regionsOfNodes ...string) expansionFixture {
 		m := newExpansionFixture(t, etcdScriptManifest)
 		for i, region := range regionsOfNodes {
-			m.Into[i].Offers.Nodes = []regions.NodeHeadroom{{Name: "a", Labels: map[string]string{"topology.kubernetes.io/region": region}}}
+			m.Into[i].Resources.Nodes = []regions.NodeHeadroom{{Name: "a",
+				Labels: map[string]string{"topology.kubernetes.io/region": region}}}
 		}
 		return m
 	}
@@ -138,7 +139,7 @@ func TestBlockingNetworkPoliciesAreRefused(t *testing.T) {
 	} {
 		m := newExpansionFixture(t, etcdScriptManifest)
 		for i, address := range []string{"10.2.0.5", "10.3.0.5"} {
-			m.Into[i].Offers.Pods.Seen = []netip.Addr{netip.MustParseAddr(address)}
+			m.Into[i].Resources.Pods.Seen = []netip.Addr{netip.MustParseAddr(address)}
 		}
 		assert.NilError(t, yaml.Unmarshal([]byte("[{metadata: {name: own}, spec: {"+spec+"}}]"), &m.sources[0].Policies))
 		if wantRefusal == "" {

@@ -31,8 +31,8 @@ func (w *regionExpansion) checkNetworkPolicies() {
 				if len(names) == 0 || other.Name == c.Name {
 					continue
 				}
-				ranges, _ := other.Offers.Pods.InferCIDRs(nil)
-				if blocked := w.blockedPeerPorts(rules, other.Offers.Pods.UsedRanges().Ranges); len(blocked) > 0 {
+				ranges, _ := other.Resources.Pods.InferCIDRs(nil)
+				if blocked := w.blockedPeerPorts(rules, other.Resources.Pods.UsedRanges().Ranges); len(blocked) > 0 {
 					w.addRefusal(c.Name, "NetworkPolicy %s blocks traffic with the pods of %s. Add an %s rule with an ipBlock for %s on "+
 						"port %s", strings.Join(names, ", "), other.Name, strings.ToLower(string(direction)), cmp.Or(joinCIDRs(ranges),
 						"their pod CIDRs"), strings.Join(blocked, " and "))

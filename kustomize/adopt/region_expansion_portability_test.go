@@ -109,9 +109,9 @@ func TestClassesAreKeptUnlessKnownToBeMissing(t *testing.T) {
 	} {
 		m := newExpansionFixture(t, etcdScriptManifest, edits...)
 		m.Into[0].HasClass = map[adopt.ClassRef]bool{{Kind: kind, Name: "gold"}: true}
-		m.Into[0].Offers.StorageClasses = append(m.Into[0].Offers.StorageClasses, regions.StorageClass{Name: "gold"})
+		m.Into[0].Resources.StorageClasses = append(m.Into[0].Resources.StorageClasses, regions.StorageClass{Name: "gold"})
 		if kind == "StorageClass" {
-			m.Into[1].Offers.NotLooked = []string{"storage classes"}
+			m.Into[1].Resources.Forbidden = []string{"storage classes"}
 		}
 		a := m.mustExpand(t)
 		for cluster, noted := range map[string]bool{"use1": false, "euw1": true} {
@@ -134,7 +134,7 @@ func (a adoptionResult) findNote(cluster, word string) string {
 func TestBetaAnnotationOverridesStorageClassName(t *testing.T) {
 	m := newExpansionFixture(t, etcdScriptManifest, slices.Concat(addPVCAnnotation(betaStorageClassAnnotation+": gp2"),
 		addToPVCSpec("storageClassName: ignored"))...)
-	m.Into[0].Offers.StorageClasses = []regions.StorageClass{{Name: "gp2"}, {Name: "ignored"}}
+	m.Into[0].Resources.StorageClasses = []regions.StorageClass{{Name: "gp2"}, {Name: "ignored"}}
 	a := m.mustExpand(t)
 	for cluster, class := range map[string]string{"usw1": "gp2", "use1": "gp2", "euw1": "standard"} {
 		assert.Equal(t, regions.VolumeTemplatesOf(a.statefulSets[cluster])[0].Class, class, cluster)

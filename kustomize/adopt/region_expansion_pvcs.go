@@ -119,10 +119,10 @@ func (w *regionExpansion) chooseStorageClass(c *clusterInventory, sts map[string
 
 // availableStorageClass returns the wanted class (empty: the default), or the cluster's default if it lacks that class.
 func (w *regionExpansion) availableStorageClass(c *clusterInventory, pvc pvcTemplate, wanted string) string {
-	classes := c.Offers.StorageClasses
+	classes := c.Resources.StorageClasses
 	defaultIndex := slices.IndexFunc(classes, func(s regions.StorageClass) bool { return s.Default })
 	switch {
-	case slices.Contains(c.Offers.NotLooked, "storage classes"):
+	case slices.Contains(c.Resources.Forbidden, "storage classes"):
 		if wanted != "" {
 			w.lacksClass(c, ClassRef{"StorageClass", wanted})
 		}

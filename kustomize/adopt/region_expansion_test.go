@@ -44,7 +44,7 @@ func newExpansionFixture(t *testing.T, file string, edits ...string) expansionFi
 	cluster := func(name, region string) adopt.Cluster {
 		return adopt.Cluster{
 			Name: name, Region: region, Context: name, Namespace: "bank", Domain: regions.ClusterDomain,
-			Offers: regions.ClusterResources{StorageClasses: []regions.StorageClass{{Name: "standard", Default: true}}},
+			Resources: regions.ClusterResources{StorageClasses: []regions.StorageClass{{Name: "standard", Default: true}}},
 		}
 	}
 	m := expansionFixture{sources: []adopt.Cluster{cluster("usw1", "us-west1")}}
@@ -205,7 +205,7 @@ func TestUnsupportedEtcdFallsBackToGeneric(t *testing.T) {
 	} {
 		m := newExpansionFixture(t, etcdScriptManifest, edits...)
 		if edits == nil {
-			m.Unasked = reason
+			m.HooksUnusable = reason
 		}
 		m.assertRefused(t, reason)
 		m.Into = nil

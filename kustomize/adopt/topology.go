@@ -126,14 +126,14 @@ func writeDNSSettings(line func(string, ...any), db detectedDatabase, o Options)
 		line("  # After restarting a replica, quorate checks that this name resolves before it restarts the next replica.")
 	}
 	line("  dns:\n    zone: %s", formatYAMLScalar(o.Zone))
-	if len(o.Authorities) == 0 {
+	if len(o.DNSServers) == 0 {
 		line("    # No DNS server serves this zone yet, and `quorate apply` needs one (except in a sandbox). Run `quorate dns serve` " +
 			"where pods")
 		line("    # can reach it and add its address here, for example authorities: [\"10.0.0.53:53\"]. Alternatively, set " +
 			"publish.serve.inCluster.")
 		return
 	}
-	line("    authorities: [%s]", strings.Join(lists.Map(o.Authorities, strconv.Quote), ", "))
+	line("    authorities: [%s]", strings.Join(lists.Map(o.DNSServers, strconv.Quote), ", "))
 }
 
 func writeRegions(line func(string, ...any), clusters []clusterInventory, name string, statefulSets []string) {

@@ -19,7 +19,7 @@ rules:
   # Read the state ConfigMap, which maps the seed DNS names to replicas.
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [{{scalar .Record}}]
+    resourceNames: [{{scalar .StateConfigMap}}]
     verbs: [get, list, watch]
   # Renew its own token before it expires. Deleting the ServiceAccount revokes all of its
   # tokens.

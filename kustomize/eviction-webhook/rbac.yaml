@@ -16,7 +16,7 @@ rules:
   - {apiGroups: [""], resources: [configmaps], verbs: [get]}
   - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list]}
   - {apiGroups: [policy], resources: [poddisruptionbudgets/status], verbs: [update]}
-  - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [{{scalar .Record}}], verbs: [get, update]}
+  - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [{{scalar .StateConfigMap}}], verbs: [get, update]}
 {{- if .GeneratedSecret}}
   - {apiGroups: [""], resources: [secrets], resourceNames: [{{scalar .GeneratedSecret}}], verbs: [get]}
 {{- end}}

@@ -81,14 +81,14 @@ type TargetCluster struct {
 	// Secure is true if the pods mount certificates, BringsCertificates if quorate does not issue them, and KeepsCA if this cluster
 	// stores the CA's private key.
 	Secure, BringsCertificates, KeepsCA bool
-	// OwnCertificates is true if a multi-region expansion uses certificates from the user's manifests.
-	OwnCertificates bool
+	// UsesUserCertificates is true if a multi-region expansion uses certificates from the user's manifests.
+	UsesUserCertificates bool
 	// CertificatesIssued lists the certificate files for which cert-manager writes a Secret.
 	CertificatesIssued []string
 	// CertificatesHandedOn is true if quorate copies cert-manager's Secrets into the Secrets that the pods mount.
 	CertificatesHandedOn bool
-	// Serves is true if a run acts as the DNS server itself, or writes the records to a primary server.
-	Serves bool
+	// ServesDNS is true if a run acts as the DNS server itself, or writes the records to a primary server.
+	ServesDNS bool
 	// ListsMembers is true if runs write the member list ConfigMap, which replicas with empty volumes use to join.
 	ListsMembers bool
 	// LoadBalancers is true if the replicas have load balancer Services, or may have. ProbesHairpin is true if a run checks them with
@@ -114,8 +114,8 @@ type TargetCluster struct {
 	AsksZoneCopy bool
 	// CreatesNamespace is true if the namespace does not exist yet.
 	CreatesNamespace bool
-	// Leaves is true if the cluster was removed from the topology file.
-	Leaves bool
+	// IsBeingRemoved is true if the cluster was removed from the topology file.
+	IsBeingRemoved bool
 	// Recorded is true if the namespace has a state ConfigMap, so other namespaces need not be searched.
 	Recorded bool
 	// HostNetwork is true in host-network mode. ProbeLoadBalancer is true if the probe pods of preflight get a load balancer.
@@ -140,7 +140,7 @@ func Requirements(mode Mode, s TargetCluster) []Requirement {
 		return b.sortedRequirements()
 	}
 	b.addClusterIdentityReads()
-	if s.Leaves && mode == Apply {
+	if s.IsBeingRemoved && mode == Apply {
 		b.addClusterRemoval()
 		return b.sortedRequirements()
 	}

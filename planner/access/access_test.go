@@ -24,7 +24,7 @@ func newTestCluster() TargetCluster {
 	role["rules"] = []any{map[string]any{
 		"apiGroups": []any{"example.com"}, "resources": []any{"things"}, "resourceNames": []any{"one"}, "verbs": []any{"watch"},
 	}}
-	return TargetCluster{Deployment: "bank", Namespace: "bank", Execs: true, Serves: true, Objects: []map[string]any{
+	return TargetCluster{Deployment: "bank", Namespace: "bank", Execs: true, ServesDNS: true, Objects: []map[string]any{
 		newObject("v1", "Namespace", "", "bank"), newObject("apps/v1", "StatefulSet", "bank", "bank"),
 		newObject("policy/v1", "PodDisruptionBudget", "bank", "bank"), newObject("networking.k8s.io/v1", "NetworkPolicy", "bank",
 			"bank"), role,
@@ -48,7 +48,7 @@ func TestRequirementsPerMode(t *testing.T) {
 			APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "bank", Name: "old",
 		},
 	}
-	inClusterDNS.Inside, inClusterDNS.Serves, inClusterDNS.Execs = true, false, false
+	inClusterDNS.Inside, inClusterDNS.ServesDNS, inClusterDNS.Execs = true, false, false
 	withDNSRole := newTestCluster()
 	dnsRole := newObject("rbac.authorization.k8s.io/v1", "Role", "bank", "keeper")
 	dnsRole["rules"] = []any{

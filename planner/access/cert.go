@@ -4,7 +4,7 @@ import "quorate.dev/quorate/regions"
 
 // addCertificateManagement adds the permissions to issue the replicas' certificates and to verify that the replicas present them.
 func (b *requirementsBuilder) addCertificateManagement() {
-	if b.cluster.Secure || b.cluster.OwnCertificates {
+	if b.cluster.Secure || b.cluster.UsesUserCertificates {
 		b.addNamespaced("to check which certificate a replica presents", coreGroup, "pods/portforward", "", "get", "create")
 	}
 	if !b.cluster.Secure {

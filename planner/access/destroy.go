@@ -4,7 +4,7 @@ import "quorate.dev/quorate/regions"
 
 func (b *requirementsBuilder) addDestroy() {
 	b.addStateReads()
-	if b.cluster.Serves {
+	if b.cluster.ServesDNS {
 		b.addEndpointSliceWatch()
 	}
 	b.addCommonRunPermissions()

@@ -12,7 +12,7 @@ func (b *requirementsBuilder) addSecretReads() {
 			b.cluster.Namespace,
 			regions.CertificatesName(b.cluster.Deployment), "get")
 	}
-	if b.cluster.OwnCertificates {
+	if b.cluster.UsesUserCertificates {
 		b.addVerbs("to detect CronJobs that rotate the certificates", true, batchGroup, "cronjobs", b.cluster.Namespace, "", "list")
 	}
 	if b.cluster.Inside {

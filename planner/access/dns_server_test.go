@@ -10,7 +10,7 @@ import (
 func TestInClusterDNSServerPermissions(t *testing.T) {
 	t.Parallel()
 	s := newTestCluster()
-	s.Inside, s.Serves, s.Others = true, false, []string{"use1", "usw1"}
+	s.Inside, s.ServesDNS, s.Others = true, false, []string{"use1", "usw1"}
 	for _, mode := range Modes() {
 		required := Requirements(mode, s)
 		secrets := slices.ContainsFunc(required, func(n Requirement) bool { return n.Resource == "secrets" })

@@ -183,7 +183,7 @@ func (b *requirementsBuilder) addNetworkProbe() {
 func (b *requirementsBuilder) addReadOnly() {
 	b.addStateReads()
 	b.addPVReads()
-	if b.cluster.Serves {
+	if b.cluster.ServesDNS {
 		b.addEndpointSliceWatch()
 	}
 	b.addOverlayVerbs(func(apiResource) []string { return []string{"get"} })

@@ -37,7 +37,7 @@ func FindOutages(samples []Sample) []Outage {
 	var out []Outage
 	var ended time.Time // end of the last failed probe of the latest outage
 	for i, s := range samples {
-		if s.Blind || s.Succeeded() {
+		if s.IsSkipped || s.Succeeded() {
 			continue
 		}
 		if len(out) == 0 || hasSuccessBetween(samples[:i], ended, s.Sent) {
@@ -107,7 +107,7 @@ func MeasurementResolution(samples []Sample) time.Duration {
 				longest = max(longest, s.Ended.Sub(samples[last].Sent))
 			}
 			last = i
-		case !s.Blind:
+		case !s.IsSkipped:
 			last = -1
 		}
 	}
@@ -118,7 +118,7 @@ func MeasurementResolution(samples []Sample) time.Duration {
 func SkippedProbeTime(samples []Sample, interval time.Duration) time.Duration {
 	skipped := time.Duration(0)
 	for _, s := range samples {
-		if s.Blind {
+		if s.IsSkipped {
 			skipped += interval
 		}
 	}

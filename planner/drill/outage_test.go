@@ -70,7 +70,7 @@ func TestOutageBoundsContainActualOutage(t *testing.T) {
 		s.to = s.from.Add(between(100*time.Millisecond, time.Minute))
 		p := &Prober{
 			Clock: c, Interval: between(50*time.Millisecond, 2*time.Second), Timeout: between(100*time.Millisecond, 5*time.Second),
-			Ask: s.handleProbe,
+			Probe: s.handleProbe,
 		}
 		c.Run(func() {
 			ctx, cancel := c.WithTimeout(t.Context(), s.to.Add(15*time.Second).Sub(start))
@@ -126,7 +126,7 @@ func TestSkippedProbes(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c := clock.NewVirtual(start)
 	// From the sixth second on, probes ignore their deadline.
-	p := &Prober{Clock: c, Interval: time.Second, Timeout: 2 * time.Second, Ask: func(ctx context.Context, n int) error {
+	p := &Prober{Clock: c, Interval: time.Second, Timeout: 2 * time.Second, Probe: func(ctx context.Context, n int) error {
 		if n == 5 {
 			return errors.New("refused")
 		}

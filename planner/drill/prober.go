@@ -34,19 +34,19 @@ type Sample struct {
 	Sent   time.Time
 	Ended  time.Time
 	Error  string // empty: the probe succeeded
-	// Blind is true if the probe was skipped. Error then holds the reason.
-	Blind bool
+	// IsSkipped is true if the probe was skipped. Error then holds the reason.
+	IsSkipped bool
 }
 
 // Succeeded reports whether the probe was sent and returned no error.
-func (s Sample) Succeeded() bool { return s.Error == "" && !s.Blind }
+func (s Sample) Succeeded() bool { return s.Error == "" && !s.IsSkipped }
 
 // Prober runs one probe at a fixed rate.
 type Prober struct {
 	Clock    *clock.Clock  // nil: the system clock
 	Interval time.Duration // between the starts of two probes
 	Timeout  time.Duration // after which a probe fails
-	Ask      ProbeFunc
+	Probe    ProbeFunc
 
 	mu       sync.Mutex
 	samples  []Sample
@@ -62,7 +62,7 @@ func (p *Prober) Run(ctx context.Context) {
 			break
 		}
 		if why := p.admitProbe(due); why != "" {
-			p.recordSample(Sample{Number: n, Sent: due, Ended: due, Error: why, Blind: true})
+			p.recordSample(Sample{Number: n, Sent: due, Ended: due, Error: why, IsSkipped: true})
 			continue
 		}
 		group.Go(func() error { p.runProbe(context.WithoutCancel(ctx), n); return nil })
@@ -89,14 +89,14 @@ func (p *Prober) runProbe(ctx context.Context, n int) {
 	ctx, cancel := p.Clock.WithTimeout(ctx, p.Timeout)
 	defer cancel()
 	s := Sample{Number: n, Sent: p.Clock.Now()}
-	err := p.Ask(ctx, n)
+	err := p.Probe(ctx, n)
 	s.Ended = p.Clock.Now()
 	switch {
 	case ctx.Err() != nil:
 		s.Error = "timed out after " + p.Timeout.String()
 	case err != nil:
 		s.Error = err.Error()
-		_, s.Blind = errors.AsType[ProbeSkippedError](err)
+		_, s.IsSkipped = errors.AsType[ProbeSkippedError](err)
 	}
 	p.recordSample(s)
 	p.mu.Lock()

@@ -13,7 +13,7 @@ import (
 // zero for drills that an earlier version recorded.
 func FormatSummary(d regions.DrillRecord, n regions.DrillNote) string {
 	intro := "On " + d.Began.UTC().Format("2 January 2006 at 15:04 UTC") + ", "
-	if who, _, _ := strings.Cut(n.Who, "@"); who != "" {
+	if who, _, _ := strings.Cut(n.User, "@"); who != "" {
 		intro += texts.SafeValue(who) + " ran a drill " + describeInjectedFailure(d)
 	} else {
 		intro += "an unrecorded user ran a drill " + describeInjectedFailure(d)
@@ -46,7 +46,7 @@ func describeInjectedFailure(d regions.DrillRecord) string {
 
 func describeDowntime(d regions.DrillRecord, n regions.DrillNote) string {
 	subject := "a probed service"
-	if n.Asked == regions.ProbedDatabaseOnly {
+	if n.ProbeScope == regions.ProbedDatabaseOnly {
 		subject = "the database"
 	}
 	switch {
@@ -58,7 +58,7 @@ func describeDowntime(d regions.DrillRecord, n regions.DrillNote) string {
 		return "downtime could not be measured"
 	case n.Gap == 0:
 		return "no downtime was observed" // the resolution is unknown
-	case !n.Failed && n.Asked == regions.ProbedDatabaseOnly:
+	case !n.Failed && n.ProbeScope == regions.ProbedDatabaseOnly:
 		return "no database downtime was observed (resolution " + formatSecondsRoundedUp(n.Gap) + ")"
 	case !n.Failed:
 		return "no downtime was observed by any probe (resolution " + formatSecondsRoundedUp(n.Gap) + ")"
@@ -68,10 +68,10 @@ func describeDowntime(d regions.DrillRecord, n regions.DrillNote) string {
 
 // describeMissedRTO names the recovery time objective if it was, or may have been, missed.
 func describeMissedRTO(d regions.DrillRecord) string {
-	if d.Most <= d.Aim {
+	if d.Most <= d.Objective {
 		return ""
 	}
-	return " (recovery time objective: " + formatSecondsRoundedUp(d.Aim) + ")"
+	return " (recovery time objective: " + formatSecondsRoundedUp(d.Objective) + ")"
 }
 
 func describeWriteLoss(d regions.DrillRecord, n regions.DrillNote) string {
@@ -111,8 +111,8 @@ func formatSecondsRoundedUp(d time.Duration) string {
 func MaxDowntime(reports []ProbeReport, at Timeline) (longest time.Duration, failed bool) {
 	known := len(reports) > 0
 	for _, a := range reports {
-		known = known && (a.Unseen > 0 || len(a.Outages) > 0)
-		longest = max(longest, a.Unseen)
+		known = known && (a.Resolution > 0 || len(a.Outages) > 0)
+		longest = max(longest, a.Resolution)
 		for _, o := range a.Outages {
 			if o.Before.IsZero() {
 				known = false

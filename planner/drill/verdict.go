@@ -35,8 +35,8 @@ type Objectives struct {
 	Recover time.Duration `json:"recover_ns"`
 	// Lost is the number of acknowledged writes that may be lost.
 	Lost int `json:"lost"`
-	// Lasts is the intended duration of the failure, or 0 if the target recovers by itself.
-	Lasts time.Duration `json:"lasts_ns,omitempty"`
+	// Duration is the intended duration of the failure, or 0 if the target recovers by itself.
+	Duration time.Duration `json:"lasts_ns,omitempty"`
 }
 
 // WriteAudit is the result of checking for lost writes.
@@ -60,13 +60,13 @@ type Measurements struct {
 
 // ProbeReport summarises the samples of one Prober.
 type ProbeReport struct {
-	Probe    string        `json:"probe"`
-	From     string        `json:"from,omitempty"` // the source region; empty: the machine that runs quorate
-	Interval time.Duration `json:"interval_ns"`
-	Samples  int           `json:"samples"`
-	Outages  []Outage      `json:"outages,omitempty"`
-	Unseen   time.Duration `json:"unseen_ns"`          // resolution: a shorter outage may be undetected
-	Blind    time.Duration `json:"blind_ns,omitempty"` // time for which probes were skipped
+	Probe      string        `json:"probe"`
+	From       string        `json:"from,omitempty"` // the source region; empty: the machine that runs quorate
+	Interval   time.Duration `json:"interval_ns"`
+	Samples    int           `json:"samples"`
+	Outages    []Outage      `json:"outages,omitempty"`
+	Resolution time.Duration `json:"unseen_ns"`          // resolution: a shorter outage may be undetected
+	Skipped    time.Duration `json:"blind_ns,omitempty"` // time for which probes were skipped
 	// Stopped is the time after which the probe took no measurement, if that was before the end. Error is why it last could not run.
 	Stopped time.Time `json:"stopped,omitzero"`
 	Error   string    `json:"error,omitempty"`
@@ -76,9 +76,9 @@ type ProbeReport struct {
 func NewProbeReport(probe, from string, interval time.Duration, samples []Sample) ProbeReport {
 	report := ProbeReport{
 		Probe: probe, From: from, Interval: interval, Samples: len(samples),
-		Outages: FindOutages(samples), Unseen: MeasurementResolution(samples), Blind: SkippedProbeTime(samples, interval),
+		Outages: FindOutages(samples), Resolution: MeasurementResolution(samples), Skipped: SkippedProbeTime(samples, interval),
 	}
-	for i := len(samples) - 1; i >= 0 && samples[i].Blind; i-- {
+	for i := len(samples) - 1; i >= 0 && samples[i].IsSkipped; i-- {
 		report.Stopped, report.Error = samples[i].Sent, samples[i].Error
 	}
 	return report
@@ -86,10 +86,10 @@ func NewProbeReport(probe, from string, interval time.Duration, samples []Sample
 
 // Timeline holds the timestamps of a drill's phases.
 type Timeline struct {
-	Begun  time.Time `json:"begun"`
-	Struck time.Time `json:"struck,omitzero"` // the failure was injected; zero: never
-	Ended  time.Time `json:"ended,omitzero"`  // the failure was reverted
-	Whole  time.Time `json:"whole,omitzero"`  // all replicas had recovered
+	Begun        time.Time `json:"begun"`
+	Struck       time.Time `json:"struck,omitzero"` // the failure was injected; zero: never
+	Reverted     time.Time `json:"ended,omitzero"`  // the failure was reverted
+	AllRecovered time.Time `json:"whole,omitzero"`  // all replicas had recovered
 }
 
 // Recovery bounds the time from the failure until all probes succeeded again.
@@ -111,7 +111,7 @@ func (t Timeline) predatesFailure(o Outage) bool {
 }
 
 func (t Timeline) startsAfterRevert(o Outage) bool {
-	return !t.Ended.IsZero() && o.After.After(t.Ended)
+	return !t.Reverted.IsZero() && o.After.After(t.Reverted)
 }
 
 // MeasureRecovery returns the slowest recovery in all reports. It considers outages that ended after the failure was injected and started
@@ -126,7 +126,7 @@ func MeasureRecovery(reports []ProbeReport, at Timeline) Recovery {
 			r.Least = max(r.Least, o.Failing.Sub(at.Struck))
 			r.Most = max(r.Most, o.Before.Sub(at.Struck))
 			r.Never = r.Never || o.Before.IsZero()
-			r.Returned = r.Returned || !at.Ended.IsZero() && o.Before.After(at.Ended)
+			r.Returned = r.Returned || !at.Reverted.IsZero() && o.Before.After(at.Reverted)
 		}
 	}
 	return r
@@ -182,10 +182,10 @@ func (e *evaluator) checkRecoveryTime(r Recovery) {
 	case r.Least > e.objectives.Recover:
 		e.addFailure("recovery took at least %s, which exceeds the recovery time objective of %s", roundDuration(r.Least),
 			e.objectives.Recover)
-	case r.Returned && e.objectives.Lasts > 0:
+	case r.Returned && e.objectives.Duration > 0:
 		e.addInconclusive("the recovery time objective of %s could not be verified. The drill reverted the failure after %s, before the "+
 			"service "+
-			"had recovered. Re-run the drill with a longer --duration", e.objectives.Recover, e.objectives.Lasts)
+			"had recovered. Re-run the drill with a longer --duration", e.objectives.Recover, e.objectives.Duration)
 	case r.Most > e.objectives.Recover:
 		e.addInconclusive("recovery took between %s and %s, so it may have exceeded the recovery time objective of %s",
 			roundDuration(r.Least),
@@ -212,13 +212,13 @@ func (e *evaluator) checkProbeReport(a ProbeReport, at Timeline) {
 		}
 		break
 	}
-	if !a.Stopped.IsZero() && !a.Stopped.After(at.Whole) {
+	if !a.Stopped.IsZero() && !a.Stopped.After(at.AllRecovered) {
 		e.addInconclusive("the probe of %s stopped taking measurements before the replicas had recovered: %s", a.displayName(), a.Error)
 	}
-	if a.Unseen > e.objectives.Recover {
+	if a.Resolution > e.objectives.Recover {
 		e.addInconclusive("the probe of %s took no measurements for %s, so an outage in that period would have gone unnoticed",
 			a.displayName(),
-			roundDuration(a.Unseen))
+			roundDuration(a.Resolution))
 	}
 }
 
@@ -244,7 +244,7 @@ func (e *evaluator) checkWriteOutages(attempts []Sample, at Timeline, probes Rec
 	}
 	unacknowledged := slices.Clone(attempts) // writes are also skipped while earlier ones hang
 	for i := range unacknowledged {
-		unacknowledged[i].Blind = false
+		unacknowledged[i].IsSkipped = false
 	}
 	for _, o := range FindOutages(unacknowledged) {
 		outlastsProbes := o.Failing.After(at.Struck.Add(probes.Most))
@@ -254,7 +254,7 @@ func (e *evaluator) checkWriteOutages(attempts []Sample, at Timeline, probes Rec
 		case at.startsAfterRevert(o):
 		case o.Before.IsZero():
 			e.addInconclusive("the test writes were still failing when the drill finished: %s", o.Error)
-		case e.objectives.Lasts > 0 && o.Before.After(at.Ended) && o.Failed.Before(at.Ended) && outlastsProbes:
+		case e.objectives.Duration > 0 && o.Before.After(at.Reverted) && o.Failed.Before(at.Reverted) && outlastsProbes:
 			e.addInconclusive("the test writes recovered only after the drill had reverted the failure: %s. Re-run the drill with a "+
 				"longer --duration", o.Error)
 		}

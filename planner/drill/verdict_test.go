@@ -13,13 +13,13 @@ func TestEvaluateRecoveryTime(t *testing.T) {
 	at := func(seconds float64) time.Time {
 		return time.Unix(1000, 0).Add(time.Duration(seconds * float64(time.Second)))
 	}
-	times := Timeline{Begun: at(0), Struck: at(60), Ended: at(360), Whole: at(380)}
+	times := Timeline{Begun: at(0), Struck: at(60), Reverted: at(360), AllRecovered: at(380)}
 	// The first and last failed probes started at from and to. The outage may be up to a second longer on each side.
 	out := func(from, to float64) Outage {
 		return Outage{After: at(from - 1), Failed: at(from), Failing: at(to), Before: at(to + 1)}
 	}
 	reportsWith := func(outages ...Outage) []ProbeReport {
-		return []ProbeReport{{Probe: "a", Unseen: time.Second}, {Probe: "b", Unseen: time.Second, Outages: outages}}
+		return []ProbeReport{{Probe: "a", Resolution: time.Second}, {Probe: "b", Resolution: time.Second, Outages: outages}}
 	}
 	open := func(from, to float64) Outage {
 		o := out(from, to)
@@ -29,7 +29,7 @@ func TestEvaluateRecoveryTime(t *testing.T) {
 	neverSucceeded := open(1, 390)
 	neverSucceeded.After = time.Time{}
 	coarse := reportsWith()
-	coarse[0].Unseen = time.Minute
+	coarse[0].Resolution = time.Minute
 	for name, test := range map[string]struct {
 		reports []ProbeReport
 		aborted string
@@ -45,7 +45,8 @@ func TestEvaluateRecoveryTime(t *testing.T) {
 		"outage after the drill":          {reportsWith(out(370, 390)), "", Failed},
 		"brief outage after the drill":    {reportsWith(out(370, 375)), "", Passed},
 		"never ran": {
-			[]ProbeReport{NewProbeReport("a", "", time.Second, []Sample{{Sent: at(1), Error: "forbidden", Blind: true}})}, "", Inconclusive,
+			[]ProbeReport{NewProbeReport("a", "", time.Second, []Sample{{Sent: at(1), Error: "forbidden", IsSkipped: true}})}, "",
+			Inconclusive,
 		},
 		"unresolved outage after the drill":         {reportsWith(open(370, 390)), "", Failed},
 		"down at the last moment":                   {reportsWith(open(389, 390)), "", Inconclusive},
@@ -59,9 +60,9 @@ func TestEvaluateRecoveryTime(t *testing.T) {
 		assert.Equal(t, verdict, test.want, "%s: %q", name, reasons)
 		assert.Equal(t, len(reasons) == 0, verdict == Passed, name)
 	}
-	short := Timeline{Begun: at(0), Struck: at(60), Ended: at(70), Whole: at(75)}
+	short := Timeline{Begun: at(0), Struck: at(60), Reverted: at(70), AllRecovered: at(75)}
 	for lasts, want := range map[time.Duration]Verdict{10 * time.Second: Inconclusive, 0: Passed} { // 0: it recovers by itself
-		verdict, _ := Evaluate(Objectives{Recover: time.Minute, Lasts: lasts}, Measurements{
+		verdict, _ := Evaluate(Objectives{Recover: time.Minute, Duration: lasts}, Measurements{
 			Accounts: reportsWith(out(61, 72)),
 			Times:    short,
 		})
@@ -94,20 +95,20 @@ func TestEvaluateWriteLoss(t *testing.T) {
 // The probes of etcd and CockroachDB only read.
 func TestEvaluateRejectedWrites(t *testing.T) {
 	t.Parallel()
-	timeline := Timeline{Begun: time.Unix(0, 0), Struck: time.Unix(2, 0), Ended: time.Unix(8, 0), Whole: time.Unix(9, 0)}
+	timeline := Timeline{Begun: time.Unix(0, 0), Struck: time.Unix(2, 0), Reverted: time.Unix(8, 0), AllRecovered: time.Unix(9, 0)}
 	for attempts, want := range map[string]Verdict{ // one per second: + succeeds, - fails, and ? cannot be sent
 		"+++---++++": Passed, "+++???++++": Passed, "++++++++++-": Passed,
 		"+++------+": Failed, "+++-------": Failed, "++++++----": Inconclusive, "+++--????+": Inconclusive, "+++++----+": Inconclusive,
 	} {
 		writes := &WriteAudit{Acknowledged: 3}
 		for i, result := range attempts {
-			s := Sample{Number: i, Sent: time.Unix(int64(i), 1), Ended: time.Unix(int64(i), 2), Blind: result == '?'}
+			s := Sample{Number: i, Sent: time.Unix(int64(i), 1), Ended: time.Unix(int64(i), 2), IsSkipped: result == '?'}
 			if result != '+' {
 				s.Error = "rejected"
 			}
 			writes.Attempts = append(writes.Attempts, s)
 		}
-		objectives := Objectives{Recover: 4 * time.Second, Lasts: 6 * time.Second}
+		objectives := Objectives{Recover: 4 * time.Second, Duration: 6 * time.Second}
 		verdict, reasons := Evaluate(objectives, Measurements{Times: timeline, Writes: writes})
 		assert.Check(t, verdict == want, "%s: %s %q", attempts, verdict, reasons)
 	}

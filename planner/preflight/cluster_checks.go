@@ -14,7 +14,7 @@ import (
 
 func (ch *checker) checkServerVersion() {
 	const check = "server-version"
-	version := ch.cluster.Ground.ServerVersion
+	version := ch.cluster.Resources.ServerVersion
 	switch {
 	case !semver.IsValid(version):
 		ch.addFinding(Warning, check, fmt.Sprintf("cannot parse the Kubernetes version %q", version),
@@ -85,7 +85,7 @@ func (ch *checker) checkAvailabilityZones() {
 			continue
 		}
 		failed = true
-		if scaler := ch.cluster.Ground.Scaler; scaler != "" {
+		if scaler := ch.cluster.Resources.Scaler; scaler != "" {
 			ch.addFinding(Warning, check, "availability zone "+zone+" currently has no node that can run the replicas; "+scaler+
 				" may add one",
 				"check that "+scaler+" can add nodes in this zone")
@@ -106,7 +106,7 @@ func (ch *checker) checkResourceQuotas() {
 		return
 	}
 	failed := false
-	for _, q := range ch.cluster.Ground.Quotas {
+	for _, q := range ch.cluster.Resources.Quotas {
 		need, known := ch.quotaDemand(q.Resource)
 		hint := "raise the quota, or lower the resource requests in the topology"
 		if services, isServiceQuota := ch.loadBalancerQuotaDemand(q.Resource); isServiceQuota {
@@ -122,7 +122,7 @@ func (ch *checker) checkResourceQuotas() {
 	}
 	if !failed {
 		ch.addFinding(OK, check, messageForCount("the database fits the namespace's ResourceQuotas", "no ResourceQuota in the namespace",
-			len(ch.cluster.Ground.Quotas)), "")
+			len(ch.cluster.Resources.Quotas)), "")
 	}
 }
 
@@ -135,7 +135,7 @@ func (ch *checker) quotaDemand(resource string) (need int64, known bool) {
 	for _, p := range ch.cluster.Pools {
 		n := int64(p.Replicas)
 		var storage, claims int64
-		for _, c := range p.Claims {
+		for _, c := range p.PVCTemplates {
 			if found, _ := ch.findStorageClass(c.Class); !isByClass || cmp.Or(c.Class, found.Name) == class {
 				storage, claims = storage+c.Size, claims+1
 			}
@@ -160,7 +160,7 @@ func (ch *checker) checkLimitRanges() {
 		return
 	}
 	failed := false
-	for _, l := range ch.cluster.Ground.Limits {
+	for _, l := range ch.cluster.Resources.Limits {
 		for _, p := range ch.cluster.Pools {
 			if l.Resource == "storage" {
 				failed = ch.checkVolumeLimit(check, l, p) || failed
@@ -184,7 +184,7 @@ func (ch *checker) checkLimitRanges() {
 	if !failed {
 		ch.addFinding(OK, check, messageForCount("the resource requests are within the namespace's LimitRanges",
 			"no LimitRange in the namespace",
-			len(ch.cluster.Ground.Limits)), "")
+			len(ch.cluster.Resources.Limits)), "")
 	}
 }
 
@@ -194,7 +194,7 @@ func isOutsideLimit(l regions.Limit, requested int64) bool {
 
 // checkVolumeLimit reports whether a LimitRange rejects one of the pool's PVCs.
 func (ch *checker) checkVolumeLimit(check string, l regions.Limit, p Pool) (rejects bool) {
-	for _, c := range p.Claims {
+	for _, c := range p.PVCTemplates {
 		if !isOutsideLimit(l, c.Size) {
 			continue
 		}

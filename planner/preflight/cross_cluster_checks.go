@@ -14,8 +14,8 @@ func (ch *checker) checkVersionSkew(clusters []TargetCluster) {
 	const check = "version-skew"
 	var versions []string
 	for _, s := range clusters {
-		if semver.IsValid(s.Ground.ServerVersion) {
-			versions = append(versions, semver.MajorMinor(s.Ground.ServerVersion))
+		if semver.IsValid(s.Resources.ServerVersion) {
+			versions = append(versions, semver.MajorMinor(s.Resources.ServerVersion))
 		}
 	}
 	slices.SortFunc(versions, semver.Compare)
@@ -51,8 +51,8 @@ func (ch *checker) checkClockSkew(clusters []TargetCluster) {
 	clean, widest := true, time.Duration(0)
 	for i, a := range clusters {
 		for _, b := range clusters[i+1:] {
-			skew := (a.Ground.Clock - b.Ground.Clock).Abs()
-			uncertainty := a.Ground.ClockError + b.Ground.ClockError
+			skew := (a.Resources.Clock - b.Resources.Clock).Abs()
+			uncertainty := a.Resources.ClockError + b.Resources.ClockError
 			widest = max(widest, uncertainty)
 			if skew-uncertainty > maxClockSkew {
 				clean = false

@@ -15,7 +15,7 @@ import (
 // its Service partway through an apply.
 func (ch *checker) checkDNSServerIPs() {
 	const check = "dns-servers"
-	services := ch.cluster.Ground.Services
+	services := ch.cluster.Resources.Services
 	if services == nil || len(ch.cluster.DNSServers) == 0 {
 		return
 	}
@@ -49,7 +49,7 @@ func (ch *checker) checkDNSServerIPs() {
 
 // suggestFreeServiceIP returns a hint suffix with an unused address of the same IP family.
 func (ch *checker) suggestFreeServiceIP(addr netip.Addr) string {
-	services := ch.cluster.Ground.Services
+	services := ch.cluster.Resources.Services
 	for _, r := range services.Ranges {
 		if free, found := services.FindFreeIP(r, ch.cluster.NameServer); found && free.Is4() == addr.Is4() {
 			return ", such as " + free.String()
@@ -67,7 +67,7 @@ func (ch *checker) checkPodCIDRs() {
 	}
 	// Ignore pod IPs of an IP family that the deployment does not use.
 	used := append(parseIPs(ch.cluster.DNSServers), lists.Map(declared, netip.Prefix.Addr)...)
-	seen := slices.DeleteFunc(slices.Clone(ch.cluster.Ground.Pods.Seen), func(a netip.Addr) bool {
+	seen := slices.DeleteFunc(slices.Clone(ch.cluster.Resources.Pods.Seen), func(a netip.Addr) bool {
 		return !slices.ContainsFunc(used, func(u netip.Addr) bool { return u.Is4() == a.Is4() })
 	})
 	outside := addresses.OutsideRanges(declared, seen)
@@ -80,14 +80,14 @@ func (ch *checker) checkPodCIDRs() {
 		return
 	}
 	level := Warning
-	if len(outside) == len(seen) && ch.cluster.Ground.Services != nil {
+	if len(outside) == len(seen) && ch.cluster.Resources.Services != nil {
 		level = Failed
 	}
 	var avoid []netip.Prefix
-	if services := ch.cluster.Ground.Services; services != nil {
+	if services := ch.cluster.Resources.Services; services != nil {
 		avoid = services.Ranges
 	}
-	actual, _ := ch.cluster.Ground.Pods.InferCIDRs(avoid)
+	actual, _ := ch.cluster.Resources.Pods.InferCIDRs(avoid)
 	ch.addFinding(level, check, fmt.Sprintf("%d of %d pod IP addresses are outside podCIDRs (%s), for example %s", len(outside), len(seen),
 		strings.Join(ch.cluster.PodCIDRs, ", "), outside[0]), "list every pod CIDR in the topology, most likely `podCIDRs: ["+
 		formatCIDRs(actual)+
@@ -138,9 +138,9 @@ func (ch *checker) checkPodCIDROverlap(clusters []TargetCluster) {
 
 // podAddressesOf returns a cluster's observed pod IPs and node pod CIDRs.
 func podAddressesOf(s TargetCluster) addresses.Pods {
-	pods := s.Ground.Pods
+	pods := s.Resources.Pods
 	if len(pods.Nodes) == 0 {
-		for _, n := range s.Ground.Nodes {
+		for _, n := range s.Resources.Nodes {
 			pods.Nodes = append(pods.Nodes, parseCIDRs(n.PodCIDRs)...)
 		}
 	}

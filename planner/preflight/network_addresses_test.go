@@ -19,8 +19,8 @@ func newClustersWithInClusterDNS() []TargetCluster {
 		beginning := netip.MustParsePrefix(pods).Addr()
 		s := &clusters[i]
 		s.PodCIDRs, s.DNSServers, s.NameServer = []string{pods}, []string{"10.96.0.53"}, "bank/quorate-dns-bank"
-		s.Ground.Pods = addresses.Pods{Nodes: []netip.Prefix{netip.PrefixFrom(beginning, 24)}, Seen: []netip.Addr{beginning.Next()}}
-		s.Ground.Services = &addresses.Services{
+		s.Resources.Pods = addresses.Pods{Nodes: []netip.Prefix{netip.PrefixFrom(beginning, 24)}, Seen: []netip.Addr{beginning.Next()}}
+		s.Resources.Services = &addresses.Services{
 			Ranges: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/12")},
 			Taken:  map[netip.Addr]string{netip.MustParseAddr("10.96.0.10"): "kube-system/kube-dns"},
 		}
@@ -39,7 +39,7 @@ func TestAddressFindings(t *testing.T) {
 	}{
 		{"sound", func(*TargetCluster, *TargetCluster) {}, nil},
 		{"the DNS server is already running", func(a, _ *TargetCluster) {
-			a.Ground.Services.Taken[netip.MustParseAddr("10.96.0.53")] = "bank/quorate-dns-bank"
+			a.Resources.Services.Taken[netip.MustParseAddr("10.96.0.53")] = "bank/quorate-dns-bank"
 		}, nil},
 		{"an address outside", func(a, _ *TargetCluster) { a.DNSServers = []string{"10.90.0.53"} }, []string{"one/dns-servers failed"}},
 		{
@@ -49,41 +49,43 @@ func TestAddressFindings(t *testing.T) {
 		{"one family of two is wrong", func(a, _ *TargetCluster) {
 			a.DNSServers = []string{"10.96.0.53", "fd00:96::53"}
 		}, []string{"one/dns-servers failed"}},
-		{"Services not listed", func(a, _ *TargetCluster) { a.Ground.Services.NotListed = true }, []string{"one/dns-servers warning"}},
+		{"Services not listed", func(a, _ *TargetCluster) { a.Resources.Services.NotListed = true }, []string{"one/dns-servers warning"}},
 		{"the range not known", func(a, _ *TargetCluster) {
-			a.DNSServers, a.Ground.Services.Assumed = []string{"10.200.0.53"}, true
+			a.DNSServers, a.Resources.Services.Assumed = []string{"10.200.0.53"}, true
 		}, []string{"one/dns-servers warning"}},
-		{"no in-cluster DNS server", func(a, _ *TargetCluster) { a.Ground.Services, a.DNSServers = nil, []string{"10.90.0.53"} }, nil},
+		{"no in-cluster DNS server", func(a, _ *TargetCluster) { a.Resources.Services, a.DNSServers = nil, []string{"10.90.0.53"} }, nil},
 		{"all pods are elsewhere, as with Calico's own pool", func(a, _ *TargetCluster) {
-			a.Ground.Pods.Seen = addrs("192.168.7.1", "192.168.90.1")
+			a.Resources.Pods.Seen = addrs("192.168.7.1", "192.168.90.1")
 		}, []string{"one/pod-cidrs failed"}},
 		{"some pods are elsewhere, as with a second range of a VPC", func(a, _ *TargetCluster) {
-			a.Ground.Pods.Seen = addrs("10.1.0.1", "100.64.3.1")
+			a.Resources.Pods.Seen = addrs("10.1.0.1", "100.64.3.1")
 		}, []string{"one/pod-cidrs warning"}},
-		{"an unused second IP family", func(a, _ *TargetCluster) { a.Ground.Pods.Seen = addrs("10.1.0.1", "fd00:1::1") }, nil},
+		{"an unused second IP family", func(a, _ *TargetCluster) { a.Resources.Pods.Seen = addrs("10.1.0.1", "fd00:1::1") }, nil},
 		{"ranges that only network policies need", func(a, _ *TargetCluster) {
-			a.Ground.Services, a.Ground.Pods.Seen = nil, addrs("192.168.7.1")
+			a.Resources.Services, a.Resources.Pods.Seen = nil, addrs("192.168.7.1")
 		}, []string{"one/pod-cidrs warning"}},
-		{"no pod yet", func(a, _ *TargetCluster) { a.Ground.Pods.Seen = nil }, nil},
+		{"no pod yet", func(a, _ *TargetCluster) { a.Resources.Pods.Seen = nil }, nil},
 		{"pods not listed", func(a, _ *TargetCluster) {
-			a.Ground.NotLooked = []string{"pods of all namespaces"}
+			a.Resources.Forbidden = []string{"pods of all namespaces"}
 		}, []string{"one/capacity warning", "one/pod-cidrs warning"}},
 		{"the same ranges, as k3s has everywhere", func(a, b *TargetCluster) {
-			b.PodCIDRs, b.Ground.Pods = a.PodCIDRs, addresses.Pods{Nodes: a.Ground.Pods.Nodes, Seen: addrs("10.1.0.9")}
+			b.PodCIDRs, b.Resources.Pods = a.PodCIDRs, addresses.Pods{Nodes: a.Resources.Pods.Nodes, Seen: addrs("10.1.0.9")}
 		}, []string{"/pod-addresses failed", "/pod-addresses failed"}},
 		{"the same ranges, which the file does not say", func(a, b *TargetCluster) {
 			a.PodCIDRs, b.PodCIDRs = nil, nil
-			b.Ground.Pods = addresses.Pods{Nodes: a.Ground.Pods.Nodes, Seen: addrs("10.1.0.9")}
+			b.Resources.Pods = addresses.Pods{Nodes: a.Resources.Pods.Nodes, Seen: addrs("10.1.0.9")}
 		}, []string{"/pod-addresses failed"}},
 		{"one VPC each, of one range, as eksctl makes them", func(a, b *TargetCluster) {
 			a.PodCIDRs, b.PodCIDRs = nil, nil
-			a.Ground.Pods = addresses.Pods{Seen: addrs("192.168.5.20", "192.168.90.3")}
-			b.Ground.Pods = addresses.Pods{Seen: addrs("192.168.7.7", "192.168.50.2")}
+			a.Resources.Pods = addresses.Pods{Seen: addrs("192.168.5.20", "192.168.90.3")}
+			b.Resources.Pods = addresses.Pods{Seen: addrs("192.168.7.7", "192.168.50.2")}
 		}, []string{"/pod-addresses warning"}},
 		{"a slow class", func(a, b *TargetCluster) {
-			a.Ground.StorageClasses[0].Disk, b.Ground.StorageClasses[0].Disk = "gp2", "gp3"
+			a.Resources.StorageClasses[0].Disk, b.Resources.StorageClasses[0].Disk = "gp2", "gp3"
 		}, []string{"one/storage-class warning"}},
-		{"gp2 of 1 TiB", func(a, _ *TargetCluster) { a.Ground.StorageClasses[0].Disk, a.Pools[0].Claims[0].Size = "gp2", 1<<40 }, nil},
+		{"gp2 of 1 TiB", func(a, _ *TargetCluster) {
+			a.Resources.StorageClasses[0].Disk, a.Pools[0].PVCTemplates[0].Size = "gp2", 1<<40
+		}, nil},
 	} {
 		clusters := newClustersWithInClusterDNS()
 		test.change(&clusters[0], &clusters[1])

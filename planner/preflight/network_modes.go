@@ -94,7 +94,7 @@ func findHostNetworkObstacle(t *regions.Topology, clusters []TargetCluster) stri
 	owners := map[string]string{} // by node address
 	for _, c := range clusters {
 		public := 0
-		for _, node := range c.Ground.Nodes {
+		for _, node := range c.Resources.Nodes {
 			for _, ip := range node.Addresses.InternalIPs {
 				if owner := cmp.Or(owners[ip], c.Cluster); owner != c.Cluster {
 					return fmt.Sprintf("nodes in %s and %s have the same address %s", owner, c.Cluster, ip)
@@ -105,7 +105,7 @@ func findHostNetworkObstacle(t *regions.Topology, clusters []TargetCluster) stri
 				public++
 			}
 		}
-		if public > 0 && public == len(c.Ground.Nodes) && !t.AllowsPublicAddresses() {
+		if public > 0 && public == len(c.Resources.Nodes) && !t.AllowsPublicAddresses() {
 			return "the host network would expose the replicas, because the nodes of " + c.Cluster + " have public addresses"
 		}
 		if c.Probe == nil {
@@ -228,7 +228,7 @@ func (ch *checker) checkHostNetwork(clusters []TargetCluster) {
 		own := lists.Filter(found, func(f hostnetwork.Finding) bool { return f.Cluster == c.Cluster })
 		for _, f := range own {
 			level := Warning
-			if f.Blocking && (f.Code != hostnetwork.CodeTooFewNodes || c.Ground.Scaler == "") {
+			if f.Blocking && (f.Code != hostnetwork.CodeTooFewNodes || c.Resources.Scaler == "") {
 				level = Failed
 			}
 			ch.addCodedFinding(level, check, f.Code, f.Message, f.Hint)

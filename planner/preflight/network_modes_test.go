@@ -19,7 +19,7 @@ func TestNetworkModeFindings(t *testing.T) {
 	}
 	needsQuota := func(resource string, hard int64) func(a, _ *TargetCluster) {
 		return func(a, _ *TargetCluster) {
-			a.NewLoadBalancers, a.LoadBalancerPorts, a.Ground.Quotas = 3, 2, []regions.Quota{{Resource: resource, Hard: hard}}
+			a.NewLoadBalancers, a.LoadBalancerPorts, a.Resources.Quotas = 3, 2, []regions.Quota{{Resource: resource, Hard: hard}}
 		}
 	}
 	for name, test := range map[string]struct {
@@ -32,12 +32,13 @@ func TestNetworkModeFindings(t *testing.T) {
 		"overlap in the host network": {regions.NetworkHost, overlap, nil},
 		"overlap of pods and of nodes": {regions.NetworkFlat, func(a, b *TargetCluster) {
 			overlap(a, b)
-			a.Ground.Nodes[0].Addresses.InternalIPs, b.Ground.Nodes[1].Addresses.InternalIPs = []string{"10.0.0.4"}, []string{"10.0.0.4"}
+			a.Resources.Nodes[0].Addresses.InternalIPs, b.Resources.Nodes[1].Addresses.InternalIPs = []string{"10.0.0.4"},
+				[]string{"10.0.0.4"}
 		}, []string{"pod-addresses failed " + CodeUseLoadBalancer}},
 		"overlap with public nodes": {regions.NetworkFlat, func(a, b *TargetCluster) {
 			overlap(a, b)
-			for i := range a.Ground.Nodes {
-				a.Ground.Nodes[i].Addresses.ExternalIPs = []string{"203.0.113.7"}
+			for i := range a.Resources.Nodes {
+				a.Resources.Nodes[i].Addresses.ExternalIPs = []string{"203.0.113.7"}
 			}
 		}, []string{"pod-addresses failed " + CodeUseLoadBalancer}},
 		"another pod accepts": {

@@ -128,11 +128,11 @@ type ProbeReport struct {
 	By    string // the pod that ran the checks
 	Paths []NetworkPath
 	Names []ProbeResult
-	// Problem is why the checks could not run, and Mend is the hint to fix it. Doubt is true if the problem is not a fault of the
+	// Problem is why the checks could not run, and Hint is the hint to fix it. IsInconclusive is true if the problem is not a fault of the
 	// cluster, for example if the image lacks the tools.
-	Problem, Mend string
-	Doubt         bool
-	ProblemCode   string // the Finding.Code of Problem, if it has one
+	Problem, Hint  string
+	IsInconclusive bool
+	ProblemCode    string // the Finding.Code of Problem, if it has one
 	// FromReplica is true if a replica ran the checks.
 	FromReplica bool
 	// Hairpin are the connections to the pod's own load balancer.
@@ -148,7 +148,7 @@ type ProbeReport struct {
 func NewProbeReport(cluster, pod string, queries []ProbeQuery, results []ProbeResult) *ProbeReport {
 	p := &ProbeReport{By: pod}
 	if IsProbeOutdated(results) {
-		p.Problem, p.Mend = "the probe image is from an older quorate version", useCurrentProbeHint
+		p.Problem, p.Hint = "the probe image is from an older quorate version", useCurrentProbeHint
 		return p
 	}
 	for _, q := range queries {
@@ -215,11 +215,11 @@ func (ch *checker) checkNetworkProbe() {
 	switch {
 	case p == nil:
 		return
-	case p.Problem != "" && (p.Doubt || p.ProblemCode == CodeNotChecked):
-		ch.addCodedFinding(Warning, check, p.ProblemCode, p.Problem, p.Mend)
+	case p.Problem != "" && (p.IsInconclusive || p.ProblemCode == CodeNotChecked):
+		ch.addCodedFinding(Warning, check, p.ProblemCode, p.Problem, p.Hint)
 		return
 	case p.Problem != "":
-		ch.addCodedFinding(Failed, check, p.ProblemCode, p.Problem, p.Mend)
+		ch.addCodedFinding(Failed, check, p.ProblemCode, p.Problem, p.Hint)
 		return
 	}
 	ch.checkTCPConnectivity(check, p)

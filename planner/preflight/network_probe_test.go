@@ -50,9 +50,9 @@ func TestNetworkProbeFindings(t *testing.T) {
 			results[2].Error, results[3].Error = "no such host", "it answers REFUSED"
 			return NewProbeReport("one", "p", queries, results)
 		}, []string{"one/pod-dns failed", "one/pod-dns failed"}},
-		{"no pod", func() *ProbeReport { return &ProbeReport{Problem: "no image", Mend: "x"} }, []string{"one/network failed"}},
+		{"no pod", func() *ProbeReport { return &ProbeReport{Problem: "no image", Hint: "x"} }, []string{"one/network failed"}},
 		{
-			"no bash", func() *ProbeReport { return &ProbeReport{Problem: "no bash", Mend: "x", Doubt: true} },
+			"no bash", func() *ProbeReport { return &ProbeReport{Problem: "no bash", Hint: "x", IsInconclusive: true} },
 			[]string{"one/network warning"},
 		},
 	} {

@@ -15,10 +15,10 @@ func (ch *checker) checkNodeCapacity() {
 		return
 	}
 	for _, p := range ch.cluster.Pools {
-		fit, autoscaler := CountFittingReplicas(ch.cluster.Ground.Nodes, p), ch.cluster.Ground.Scaler
+		fit, autoscaler := CountFittingReplicas(ch.cluster.Resources.Nodes, p), ch.cluster.Resources.Scaler
 		shortage := fmt.Sprintf("%s: the nodes have capacity for %d of %d replicas requesting %s CPU and %s memory%s%s", p.Name, fit,
 			p.Replicas, formatQuantity("cpu", p.CPU), formatQuantity("memory", p.Memory), onePerNodeSuffix(p),
-			describeUntoleratedTaints(ch.cluster.Ground.Nodes, p))
+			describeUntoleratedTaints(ch.cluster.Resources.Nodes, p))
 		switch {
 		case p.Replicas == 0:
 			ch.addFinding(OK, check, p.Name+": no replicas left to schedule", "")
@@ -48,7 +48,7 @@ func (ch *checker) checkZoneCapacity(check string, p Pool, fit int64) {
 		if len(p.Zones) > 0 && !slices.Contains(p.Zones, zone) {
 			continue
 		}
-		nodes := lists.Filter(ch.cluster.Ground.Nodes, func(n regions.NodeHeadroom) bool { return n.Zone == zone && p.canScheduleOn(n) })
+		nodes := lists.Filter(ch.cluster.Resources.Nodes, func(n regions.NodeHeadroom) bool { return n.Zone == zone && p.canScheduleOn(n) })
 		if len(nodes) > 0 && CountFittingReplicas(nodes, p) == 0 {
 			ch.addFinding(Warning, check, fmt.Sprintf("%s: no capacity for a replica in availability zone %s", p.Name, zone),
 				"add node capacity in that zone. Otherwise the replicas will be spread unevenly across zones")

@@ -37,9 +37,9 @@ func TestStorageDriverFindings(t *testing.T) {
 	const ebs, auto, inTree = "ebs.csi.aws.com", "ebs.csi.eks.amazonaws.com", "kubernetes.io/aws-ebs"
 	type cluster = *TargetCluster
 	install := func(c cluster, driver string, nodes ...string) {
-		c.Ground.Platform.CSIDrivers = []string{driver}
+		c.Resources.Platform.CSIDrivers = []string{driver}
 		for _, node := range nodes {
-			c.Ground.Platform.NodeDrivers[node] = []string{driver}
+			c.Resources.Platform.NodeDrivers[node] = []string{driver}
 		}
 	}
 	for _, test := range []struct {
@@ -49,40 +49,40 @@ func TestStorageDriverFindings(t *testing.T) {
 	}{
 		{"EKS without the add-on", inTree, func(cluster) {}, "driver-missing failed", "install " + ebs},
 		{"EKS with the add-on", inTree, func(c cluster) { install(c, ebs, "onea", "oneb", "onec") }, "ok", ""},
-		{"gp2 on Auto Mode", inTree, func(c cluster) { c.Ground.Platform.AutoMode = true }, "driver-missing failed", auto},
+		{"gp2 on Auto Mode", inTree, func(c cluster) { c.Resources.Platform.AutoMode = true }, "driver-missing failed", auto},
 		{"Auto Mode without nodes", auto, func(c cluster) {
-			c.Ground.Nodes, c.Ground.Platform.AutoMode = nil, true
+			c.Resources.Nodes, c.Resources.Platform.AutoMode = nil, true
 		}, "driver-not-checked warning", ""},
-		{"no nodes and no driver", ebs, func(c cluster) { c.Ground.Nodes = nil }, "driver-missing failed", "spec.storage.className"},
+		{"no nodes and no driver", ebs, func(c cluster) { c.Resources.Nodes = nil }, "driver-missing failed", "spec.storage.className"},
 		{"only a CSIDriver", ebs, func(c cluster) { install(c, ebs) }, "driver-not-on-nodes failed", "csinode onea"},
-		{"an autoscaler", ebs, func(c cluster) { install(c, ebs); c.Ground.Scaler = "Karpenter" }, "driver-not-on-nodes warning", ""},
+		{"an autoscaler", ebs, func(c cluster) { install(c, ebs); c.Resources.Scaler = "Karpenter" }, "driver-not-on-nodes warning", ""},
 		{"on some nodes", ebs, func(c cluster) { install(c, ebs, "onea") }, "driver-not-on-nodes warning", "csinode oneb"},
 		{"only on an ineligible node", ebs, func(c cluster) {
 			install(c, ebs, "onea")
-			c.Ground.Nodes[0].Taints = []regions.Taint{{Key: "system", Effect: "NoSchedule"}}
+			c.Resources.Nodes[0].Taints = []regions.Taint{{Key: "system", Effect: "NoSchedule"}}
 		}, "driver-not-on-nodes failed", ""},
-		{"no CSINodes", ebs, func(c cluster) { install(c, ebs); c.Ground.Platform.NodeDrivers = nil }, "driver-not-checked warning", ""},
-		{"forbidden", ebs, func(c cluster) { c.Ground.Platform = regions.Platform{} }, "driver-not-checked warning", "quorate rbac"},
+		{"no CSINodes", ebs, func(c cluster) { install(c, ebs); c.Resources.Platform.NodeDrivers = nil }, "driver-not-checked warning", ""},
+		{"forbidden", ebs, func(c cluster) { c.Resources.Platform = regions.Platform{} }, "driver-not-checked warning", "quorate rbac"},
 		{"all volumes exist", ebs, func(c cluster) { c.Pools[0].Replicas = 0 }, "driver-missing warning", ""},
 		{"kind", "rancher.io/local-path", func(cluster) {}, "driver-not-checked warning", ""},
 		{"static PVs", "kubernetes.io/no-provisioner", func(cluster) {}, "driver-not-checked warning", "kubectl get pv"},
 		{"an external provisioner", "nfs-client", func(cluster) {}, "driver-not-checked warning", ""},
-		{"the sandbox", "sandbox.quorate.dev/volume", func(c cluster) { c.Ground.Platform = regions.Platform{} }, "ok", ""},
+		{"the sandbox", "sandbox.quorate.dev/volume", func(c cluster) { c.Resources.Platform = regions.Platform{} }, "ok", ""},
 		{"Auto Mode with a slow disk", auto, func(c cluster) {
 			install(c, auto, "onea", "oneb", "onec")
-			c.Ground.Platform.AutoMode, c.Ground.StorageClasses[0].Disk = true, "gp2"
+			c.Resources.Platform.AutoMode, c.Resources.StorageClasses[0].Disk = true, "gp2"
 		}, "warning", auto},
 		{"one zone excluded", "disks", func(c cluster) {
-			c.Ground.ClassZones = map[string][]string{"fast": {"one-a", "one-b"}}
+			c.Resources.ClassZones = map[string][]string{"fast": {"one-a", "one-b"}}
 		}, "zone-not-allowed warning", ""},
 		{"all zones excluded", "disks", func(c cluster) {
-			c.Ground.ClassZones = map[string][]string{"fast": {"two-a"}}
+			c.Resources.ClassZones = map[string][]string{"fast": {"two-a"}}
 		}, "zone-not-allowed failed", "two-a"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			c := newHealthyClusters()[0]
-			c.Ground.StorageClasses[0].Provisioner = test.provisioner
+			c.Resources.StorageClasses[0].Provisioner = test.provisioner
 			test.change(&c)
 			assertCodes(t, newPostgresTopology(), c, "storage-class", test.hint, test.want)
 		})
@@ -103,11 +103,11 @@ func TestNodesMustAttachTheDiskType(t *testing.T) {
 		{"dynamic", 3, "ok", ""},
 	} {
 		c := newHealthyClusters()[0]
-		class := &c.Ground.StorageClasses[0]
+		class := &c.Resources.StorageClasses[0]
 		class.Provisioner, class.Disk = "pd.csi.storage.gke.io", test.disk
-		for i, n := range c.Ground.Nodes {
-			if c.Ground.Platform.NodeDrivers[n.Name] = []string{class.Provisioner}; i < test.labelled {
-				c.Ground.Nodes[i].Labels = map[string]string{"disk-type.gke.io/hyperdisk-balanced": "true"}
+		for i, n := range c.Resources.Nodes {
+			if c.Resources.Platform.NodeDrivers[n.Name] = []string{class.Provisioner}; i < test.labelled {
+				c.Resources.Nodes[i].Labels = map[string]string{"disk-type.gke.io/hyperdisk-balanced": "true"}
 			}
 		}
 		assertCodes(t, newPostgresTopology(), c, "storage-class", test.hint, test.want)
@@ -156,8 +156,8 @@ func TestSmallVolumeHintNamesItsField(t *testing.T) {
 			t.Parallel()
 			c, topology := newHealthyClusters()[0], newPostgresTopology()
 			test.change(&topology.Spec)
-			c.Ground.StorageClasses[0].MinSize = 4 << 30
-			c.Pools = append(c.Pools, Pool{Name: test.pool, Replicas: 1, Claims: []PVCTemplate{{test.volume, "fast", test.size}}})
+			c.Resources.StorageClasses[0].MinSize = 4 << 30
+			c.Pools = append(c.Pools, Pool{Name: test.pool, Replicas: 1, PVCTemplates: []PVCTemplate{{test.volume, "fast", test.size}}})
 			want := "volume-too-small failed"
 			if test.hint == "" {
 				want = "ok"
@@ -209,7 +209,7 @@ func TestPlatformAdmissionFindings(t *testing.T) {
 			text := "{kind: StatefulSet, metadata: {name: db}, spec: {template: {spec: {" + test.pod + "}}}}"
 			assert.NilError(t, yaml.Unmarshal([]byte(text), &object))
 			test.trial.Ref = regions.ObjectRef{Kind: "StatefulSet", Name: "db"}
-			c.Ground.Platform, c.Objects, c.Trials = test.platform, []map[string]any{object}, []trial{test.trial}
+			c.Resources.Platform, c.Objects, c.Trials = test.platform, []map[string]any{object}, []trial{test.trial}
 			topology.Spec.PodSecurity = test.security
 			assertCodes(t, topology, c, "pod-security", test.hint, test.want...)
 		})

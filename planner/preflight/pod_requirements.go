@@ -74,7 +74,7 @@ func (p *Pool) readStatefulSet(sts *appsv1.StatefulSet) {
 		if c.Spec.StorageClassName != nil {
 			pvc.Class = *c.Spec.StorageClassName
 		}
-		p.Claims = append(p.Claims, pvc)
+		p.PVCTemplates = append(p.PVCTemplates, pvc)
 	}
 }
 

@@ -42,7 +42,8 @@ func TestPoolRequirements(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got.CPU != 1600 || got.Memory != 3<<30 || got.Limits != (ComputeResources{500, 2 << 30}) || got.Replicas != 3 ||
-		!got.OnePerNode || !slices.Equal(got.Zones, []string{"z"}) || !slices.Equal(got.Claims, []PVCTemplate{{"data", "fast", 1 << 30}}) {
+		!got.OnePerNode || !slices.Equal(got.Zones, []string{"z"}) || !slices.Equal(got.PVCTemplates,
+		[]PVCTemplate{{"data", "fast", 1 << 30}}) {
 		t.Errorf("requested %+v", got)
 	}
 	if nothing, err := PoolRequirements([]map[string]any{object}, "other", 3); err != nil || nothing.CPU != 0 {

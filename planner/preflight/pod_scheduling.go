@@ -57,7 +57,7 @@ func (ch *checker) schedulableNodes() []regions.NodeHeadroom {
 	if len(pools) == 0 {
 		pools = []Pool{{}}
 	}
-	return slices.DeleteFunc(slices.Clone(ch.cluster.Ground.Nodes), func(n regions.NodeHeadroom) bool {
+	return slices.DeleteFunc(slices.Clone(ch.cluster.Resources.Nodes), func(n regions.NodeHeadroom) bool {
 		return !slices.ContainsFunc(pools, func(p Pool) bool { return p.canScheduleOn(n) })
 	})
 }
@@ -67,7 +67,7 @@ func (ch *checker) schedulableNodes() []regions.NodeHeadroom {
 const minPreStopSleepVersion = "v1.30"
 
 func (ch *checker) checkPreStopSleep() {
-	version := ch.cluster.Ground.ServerVersion
+	version := ch.cluster.Resources.ServerVersion
 	if !semver.IsValid(version) || semver.Compare(semver.MajorMinor(version), minPreStopSleepVersion) >= 0 {
 		return
 	}

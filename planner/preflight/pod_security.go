@@ -32,7 +32,7 @@ func (ch *checker) checkPodSecurity() {
 	var needOtherSCC []regions.PodAdmissionResult
 	for _, t := range ch.cluster.Trials {
 		pod := podTemplateOf(ch.cluster.Objects, t.Ref)
-		if ch.cluster.Ground.Platform.OpenShift && t.Refused == "" && t.SCC == "" && hasFixedUser(pod) {
+		if ch.cluster.Resources.Platform.OpenShift && t.Refused == "" && t.SCC == "" && hasFixedUser(pod) {
 			needOtherSCC = append(needOtherSCC, t)
 		}
 		switch {
@@ -74,7 +74,7 @@ func (ch *checker) reportAdmissionDenial(t regions.PodAdmissionResult) {
 // checkAutopilotCPU reports whether it added a finding. It is only for pods that no dry run has admitted, because Autopilot may raise the
 // requests before it validates them.
 func (ch *checker) checkAutopilotCPU(ref regions.ObjectRef, pod *corev1.PodSpec) bool {
-	if !ch.cluster.Ground.Platform.Autopilot || pod.Affinity == nil || pod.Affinity.PodAntiAffinity == nil ||
+	if !ch.cluster.Resources.Platform.Autopilot || pod.Affinity == nil || pod.Affinity.PodAntiAffinity == nil ||
 		len(pod.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution) == 0 {
 		return false
 	}
@@ -106,7 +106,7 @@ func (ch *checker) checkAutopilotCPU(ref regions.ObjectRef, pod *corev1.PodSpec)
 // set a user or group ID, and for whose ServiceAccount no suitable SCC was found.
 func (ch *checker) checkOpenShiftUser(workloads []regions.PodAdmissionResult) {
 	t := ch.settings.Topology
-	if !ch.cluster.Ground.Platform.OpenShift || t == nil {
+	if !ch.cluster.Resources.Platform.OpenShift || t == nil {
 		return
 	}
 	hint := "set spec.podSecurity: " + regions.PodSecurityOpenShift

@@ -42,8 +42,8 @@ type Pool struct {
 	// OnePerNode is true if two replicas never share a node.
 	OnePerNode bool
 	// Zones are the only zones in which replicas may run; empty: all.
-	Zones  []string
-	Claims []PVCTemplate
+	Zones        []string
+	PVCTemplates []PVCTemplate
 	// Pod is the rendered pod spec, with its node selector, affinity and tolerations.
 	Pod corev1.PodSpec
 }
@@ -66,7 +66,7 @@ type TargetCluster struct {
 	DNSServers []string
 	NameServer string
 	Pools      []Pool
-	Ground     regions.ClusterResources
+	Resources  regions.ClusterResources
 	// ZoneCopy is whether the API server copies zone labels to pods. ZoneCopyUnknown is the reason if that could not be checked.
 	ZoneCopy        regions.ZoneLabelCopy
 	ZoneCopyUnknown string
@@ -176,7 +176,7 @@ func (ch *checker) addFinding(level Level, check, message, hint string) {
 // skipIfForbidden adds a warning and returns true if one of the resources could not be listed for lack of permission.
 func (ch *checker) skipIfForbidden(check string, resources ...string) bool {
 	for _, w := range resources {
-		if slices.Contains(ch.cluster.Ground.NotLooked, w) {
+		if slices.Contains(ch.cluster.Resources.Forbidden, w) {
 			ch.addFinding(Warning, check, "not checked: no permission to list "+w,
 				"to see the required permissions, run `quorate rbac --mode preflight`")
 			return true

@@ -29,9 +29,9 @@ func newHealthyClusters() []TargetCluster {
 			Pools: []Pool{{
 				Name: "db", Replicas: 3, CPU: 2000, Memory: 8 << 30, Limits: ComputeResources{2000, 8 << 30},
 				Containers: []ComputeResources{{2000, 8 << 30}},
-				OnePerNode: true, Claims: []PVCTemplate{{"data", "fast", 100 << 30}},
+				OnePerNode: true, PVCTemplates: []PVCTemplate{{"data", "fast", 100 << 30}},
 			}},
-			Ground: regions.ClusterResources{
+			Resources: regions.ClusterResources{
 				Cluster: name, ServerVersion: "v1.37.2", Nodes: nodes, ClockError: time.Second / 2, Platform: platform,
 				StorageClasses: []regions.StorageClass{{
 					Name: "fast", Provisioner: "disks", Default: true, Expandable: true, LateBinding: true,
@@ -64,13 +64,13 @@ func TestClusterFindings(t *testing.T) {
 	}{
 		{"sound", func(*TargetCluster, *TargetCluster) {}, nil},
 		{"too old", func(a, _ *TargetCluster) {
-			a.Ground.ServerVersion = "v1.34.9"
+			a.Resources.ServerVersion = "v1.34.9"
 		}, []string{"one/server-version failed", "/version-skew warning"}},
 		{"zones not copied", func(a, _ *TargetCluster) { a.ZoneCopy = regions.ZoneNotCopied }, []string{"one/zone-copy failed"}},
 		{"copying not known", func(a, _ *TargetCluster) { a.ZoneCopy, a.ZoneCopyUnknown = "", "why" }, []string{"one/zone-copy warning"}},
-		{"one minor apart", func(a, _ *TargetCluster) { a.Ground.ServerVersion = "v1.36.0-gke.1" }, nil},
-		{"two minors apart", func(a, _ *TargetCluster) { a.Ground.ServerVersion = "v1.35.1" }, []string{"/version-skew warning"}},
-		{"odd version", func(a, _ *TargetCluster) { a.Ground.ServerVersion = "x" }, []string{"one/server-version warning"}},
+		{"one minor apart", func(a, _ *TargetCluster) { a.Resources.ServerVersion = "v1.36.0-gke.1" }, nil},
+		{"two minors apart", func(a, _ *TargetCluster) { a.Resources.ServerVersion = "v1.35.1" }, []string{"/version-skew warning"}},
+		{"odd version", func(a, _ *TargetCluster) { a.Resources.ServerVersion = "x" }, []string{"one/server-version warning"}},
 		{"a right missing", func(a, _ *TargetCluster) { a.Lacking = []string{"get x"} }, []string{"one/rights failed"}},
 		{"pods admitted", func(a, _ *TargetCluster) { a.Trials = []regions.PodAdmissionResult{{}} }, nil},
 		{
@@ -86,84 +86,84 @@ func TestClusterFindings(t *testing.T) {
 		}, nil},
 		{"DNS not seen", func(a, _ *TargetCluster) { a.DNS = &ClusterDNS{Unknown: "why"} }, []string{"one/cluster-dns warning"}},
 		{"DNS not recognised", func(a, _ *TargetCluster) { a.DNS = &ClusterDNS{} }, []string{"one/cluster-dns warning"}},
-		{"no class", func(a, _ *TargetCluster) { a.Ground.StorageClasses = nil }, []string{"one/storage-class failed"}},
+		{"no class", func(a, _ *TargetCluster) { a.Resources.StorageClasses = nil }, []string{"one/storage-class failed"}},
 		{"no default", func(a, _ *TargetCluster) {
-			a.Pools[0].Claims[0].Class = ""
-			a.Ground.StorageClasses[0].Default = false
+			a.Pools[0].PVCTemplates[0].Class = ""
+			a.Resources.StorageClasses[0].Default = false
 		}, []string{"one/storage-class failed"}},
-		{"the default", func(a, _ *TargetCluster) { a.Pools[0].Claims[0].Class = "" }, nil},
+		{"the default", func(a, _ *TargetCluster) { a.Pools[0].PVCTemplates[0].Class = "" }, nil},
 		{"early, never growing", func(a, _ *TargetCluster) {
-			a.Ground.StorageClasses[0].LateBinding, a.Ground.StorageClasses[0].Expandable = false, false
+			a.Resources.StorageClasses[0].LateBinding, a.Resources.StorageClasses[0].Expandable = false, false
 		}, []string{"one/storage-class warning", "one/storage-class warning"}},
 		{"no node in a zone", func(a, _ *TargetCluster) { a.Zones[2] = "one-z" }, []string{"one/zones failed"}},
-		{"no label", func(a, _ *TargetCluster) { a.Ground.Nodes[0].Zone = "" }, []string{"one/zones failed", "one/zones failed"}},
-		{"no room", func(a, _ *TargetCluster) { a.Ground.Nodes[1].CPU = 1999 }, []string{"one/capacity failed"}},
-		{"overdrawn", func(a, _ *TargetCluster) { a.Ground.Nodes[1].Memory = -1 }, []string{"one/capacity failed"}},
+		{"no label", func(a, _ *TargetCluster) { a.Resources.Nodes[0].Zone = "" }, []string{"one/zones failed", "one/zones failed"}},
+		{"no room", func(a, _ *TargetCluster) { a.Resources.Nodes[1].CPU = 1999 }, []string{"one/capacity failed"}},
+		{"overdrawn", func(a, _ *TargetCluster) { a.Resources.Nodes[1].Memory = -1 }, []string{"one/capacity failed"}},
 		{"no room yet", func(a, _ *TargetCluster) {
-			a.Ground.Nodes, a.Ground.Scaler = a.Ground.Nodes[:1], "Karpenter"
+			a.Resources.Nodes, a.Resources.Scaler = a.Resources.Nodes[:1], "Karpenter"
 		}, []string{"one/zones warning", "one/zones warning", "one/capacity warning"}},
-		{"no node yet", func(a, _ *TargetCluster) { a.Ground.Nodes, a.Ground.Scaler = nil, "GKE Autopilot" }, []string{
+		{"no node yet", func(a, _ *TargetCluster) { a.Resources.Nodes, a.Resources.Scaler = nil, "GKE Autopilot" }, []string{
 			"one/storage-class warning", "one/zones warning", "one/zones warning", "one/zones warning", "one/capacity warning",
 		}},
 		{"a taint", func(a, _ *TargetCluster) {
-			a.Ground.Nodes[1].Taints = []regions.Taint{{Key: "dedicated", Value: "db", Effect: "NoSchedule"}}
+			a.Resources.Nodes[1].Taints = []regions.Taint{{Key: "dedicated", Value: "db", Effect: "NoSchedule"}}
 		}, []string{"one/zones failed", "one/capacity failed"}},
 		{"a taint that is tolerated", func(a, _ *TargetCluster) {
-			a.Ground.Nodes[1].Taints = []regions.Taint{{Key: "dedicated", Value: "db", Effect: "NoSchedule"}}
+			a.Resources.Nodes[1].Taints = []regions.Taint{{Key: "dedicated", Value: "db", Effect: "NoSchedule"}}
 			a.Pools[0].Pod.Tolerations = []corev1.Toleration{{Key: "dedicated", Operator: corev1.TolerationOpExists}}
 		}, nil},
 		{"other nodes are asked for", func(a, _ *TargetCluster) {
-			a.Ground.Nodes[0].Labels = map[string]string{"pool": "db"}
+			a.Resources.Nodes[0].Labels = map[string]string{"pool": "db"}
 			a.Pools[0].Pod.NodeSelector = map[string]string{"pool": "db"}
 		}, []string{"one/zones failed", "one/zones failed", "one/capacity failed"}},
 		{"a sleep before 1.30", func(a, b *TargetCluster) {
-			a.Ground.ServerVersion, b.Ground.ServerVersion = "v1.29.9-gke.1", "v1.30.0-eks-1"
+			a.Resources.ServerVersion, b.Resources.ServerVersion = "v1.29.9-gke.1", "v1.30.0-eks-1"
 			for _, s := range []*TargetCluster{a, b} {
 				sleep := &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: 5}}}
 				s.Pools[0].Pod.Containers = []corev1.Container{{Name: "db", Lifecycle: sleep}}
 			}
 		}, []string{"one/server-version failed", "one/server-version failed", "two/server-version failed"}},
 		{
-			"crowded zones", func(a, _ *TargetCluster) { a.Pools[0].OnePerNode, a.Ground.Nodes[1].Pods = false, 0 },
+			"crowded zones", func(a, _ *TargetCluster) { a.Pools[0].OnePerNode, a.Resources.Nodes[1].Pods = false, 0 },
 			[]string{"one/capacity warning"},
 		},
 		{"pinned to a full zone", func(a, _ *TargetCluster) {
 			a.Pools[0].OnePerNode, a.Pools[0].Zones = false, []string{"one-a"}
 		}, []string{"one/capacity failed"}},
-		{"already scheduled", func(a, _ *TargetCluster) { a.Pools[0].Replicas, a.Ground.Nodes[1].CPU = 0, 0 }, nil},
+		{"already scheduled", func(a, _ *TargetCluster) { a.Pools[0].Replicas, a.Resources.Nodes[1].CPU = 0, 0 }, nil},
 		{"quota", func(a, _ *TargetCluster) {
-			a.Ground.Quotas = []regions.Quota{
+			a.Resources.Quotas = []regions.Quota{
 				{Name: "q", Resource: "requests.cpu", Hard: 7000, Used: 1001},
 				{Name: "q", Resource: "pods", Hard: 4, Used: 1},
 				{Name: "q", Resource: "count/x", Hard: 0},
 			}
 		}, []string{"one/quota failed"}},
 		{"storage quota", func(a, _ *TargetCluster) {
-			a.Ground.Quotas = []regions.Quota{{Name: "q", Resource: "requests.storage", Hard: 299 << 30}}
+			a.Resources.Quotas = []regions.Quota{{Name: "q", Resource: "requests.storage", Hard: 299 << 30}}
 		}, []string{"one/quota failed"}},
 		{"quota of the StorageClass", func(a, _ *TargetCluster) {
-			a.Pools[0].Claims[0].Class = ""
-			a.Ground.Quotas = []regions.Quota{
+			a.Pools[0].PVCTemplates[0].Class = ""
+			a.Resources.Quotas = []regions.Quota{
 				{Name: "q", Resource: "fast.storageclass.storage.k8s.io/requests.storage", Hard: 299 << 30},
 				{Name: "q", Resource: "slow.storageclass.storage.k8s.io/persistentvolumeclaims", Hard: 0},
 			}
 		}, []string{"one/quota failed"}},
 		{"limit range for PVCs", func(a, _ *TargetCluster) {
-			a.Ground.Limits = []regions.Limit{{Name: "l", Resource: "storage", Min: new(int64(200 << 30))}}
+			a.Resources.Limits = []regions.Limit{{Name: "l", Resource: "storage", Min: new(int64(200 << 30))}}
 		}, []string{"one/limit-range failed"}},
 		{"limit range", func(a, _ *TargetCluster) {
-			a.Ground.Limits = []regions.Limit{{Name: "l", Resource: "cpu", Max: &few}}
+			a.Resources.Limits = []regions.Limit{{Name: "l", Resource: "cpu", Max: &few}}
 		}, []string{"one/limit-range failed"}},
 		{"same pod ranges of nodes", func(a, b *TargetCluster) {
-			a.Ground.Nodes[0].PodCIDRs = []string{"10.2.4.0/24"}
+			a.Resources.Nodes[0].PodCIDRs = []string{"10.2.4.0/24"}
 		}, []string{"/pod-addresses warning"}},
 		{"same declared ranges", func(a, b *TargetCluster) {
 			a.PodCIDRs, b.PodCIDRs = []string{"fd00::/48"}, []string{"fd00::/64"}
 		}, []string{"/pod-addresses failed"}},
-		{"clock skew within the limit", func(a, _ *TargetCluster) { a.Ground.Clock = 1500 * time.Millisecond }, nil},
-		{"clocks apart", func(a, _ *TargetCluster) { a.Ground.Clock = -1510 * time.Millisecond }, []string{"/clocks warning"}},
+		{"clock skew within the limit", func(a, _ *TargetCluster) { a.Resources.Clock = 1500 * time.Millisecond }, nil},
+		{"clocks apart", func(a, _ *TargetCluster) { a.Resources.Clock = -1510 * time.Millisecond }, []string{"/clocks warning"}},
 		{"may see nothing", func(a, _ *TargetCluster) {
-			a.Ground.NotLooked = []string{"limit ranges", "nodes", "pods of all namespaces", "quotas", "storage classes"}
+			a.Resources.Forbidden = []string{"limit ranges", "nodes", "pods of all namespaces", "quotas", "storage classes"}
 		}, []string{
 			"one/storage-class warning", "one/zones warning", "one/capacity warning", "one/quota warning", "one/limit-range warning",
 		}},
@@ -193,7 +193,7 @@ func assertProblemFindings(t *testing.T, out *strings.Builder, name string, foun
 func TestEveryProblemHasAHint(t *testing.T) {
 	t.Parallel()
 	clusters := newHealthyClusters()
-	clusters[0].Ground = regions.ClusterResources{Clock: time.Hour}
+	clusters[0].Resources = regions.ClusterResources{Clock: time.Hour}
 	clusters[0].Lacking, clusters[0].PodCIDRs, clusters[1].PodCIDRs = []string{"x"}, []string{"10.0.0.0/8"}, []string{"10.0.0.0/8"}
 	found := RunChecks(Settings{ZoneLabels: true, Flat: true}, clusters)
 	if WorstLevel(found) != Failed || len(formatProblemFindings(found)) < 6 {

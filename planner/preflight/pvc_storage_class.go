@@ -34,7 +34,7 @@ type poolVolume struct {
 func (ch *checker) checkStorageClasses() {
 	byClass := map[string][]poolVolume{}
 	for _, p := range ch.cluster.Pools {
-		for _, c := range p.Claims {
+		for _, c := range p.PVCTemplates {
 			byClass[c.Class] = append(byClass[c.Class], poolVolume{c, p})
 		}
 	}
@@ -47,7 +47,7 @@ func (ch *checker) checkStorageClasses() {
 }
 
 func (ch *checker) findStorageClass(name string) (regions.StorageClass, bool) {
-	for _, c := range ch.cluster.Ground.StorageClasses {
+	for _, c := range ch.cluster.Resources.StorageClasses {
 		if c.Name == name || name == "" && c.Default {
 			return c, true
 		}
@@ -82,7 +82,7 @@ func (ch *checker) checkStorageClass(name string, volumes []poolVolume) {
 				"`quorate replace --all`")
 	}
 	smallest := slices.MinFunc(volumes, func(a, b poolVolume) int { return cmp.Compare(a.Size, b.Size) })
-	if slow, faster := ch.cluster.Ground.Platform.ExplainSlowDisk(c.Disk, smallest.Size); slow != "" {
+	if slow, faster := ch.cluster.Resources.Platform.ExplainSlowDisk(c.Disk, smallest.Size); slow != "" {
 		ch.addFinding(Warning, storageCheck, describeClass(c)+" is slow for a database: "+slow,
 			"create a StorageClass with "+faster+", and set storage.className to its name. Do this before the first apply, because "+
 				"existing volumes cannot change their StorageClass")
@@ -105,9 +105,9 @@ func provisioningLevel(volumes ...poolVolume) Level {
 }
 
 func (ch *checker) checkDriver(c regions.StorageClass, volumes []poolVolume) {
-	platform, driver, level := ch.cluster.Ground.Platform, regions.CSIDriverOf(c.Provisioner), provisioningLevel(volumes...)
+	platform, driver, level := ch.cluster.Resources.Platform, regions.CSIDriverOf(c.Provisioner), provisioningLevel(volumes...)
 	var nodes, lacking []string
-	for _, n := range ch.cluster.Ground.Nodes {
+	for _, n := range ch.cluster.Resources.Nodes {
 		if slices.ContainsFunc(volumes, func(v poolVolume) bool { return v.pool.canScheduleOn(n) }) {
 			nodes = append(nodes, n.Name)
 			if platform.DriverState(c.Provisioner, []string{n.Name}) == regions.DriverNotOnNodes {
@@ -121,7 +121,7 @@ func (ch *checker) checkDriver(c regions.StorageClass, volumes []poolVolume) {
 	case state == regions.DriverMissing:
 		ch.addCodedFinding(level, storageCheck, codeDriverMissing, needs+", which is not installed", ch.missingDriverHint(c, volumes[0]))
 	case len(lacking) > 0:
-		if state == regions.DriverRunning || ch.cluster.Ground.Scaler != "" {
+		if state == regions.DriverRunning || ch.cluster.Resources.Scaler != "" {
 			level = Warning
 		}
 		ch.addCodedFinding(level, storageCheck, codeDriverNotOnNodes, fmt.Sprintf("%s, which is not running on %d of the %d eligible "+
@@ -145,7 +145,7 @@ func (ch *checker) checkDriver(c regions.StorageClass, volumes []poolVolume) {
 func (ch *checker) missingDriverHint(c regions.StorageClass, v poolVolume) string {
 	field, driver := ch.volumeField(v, "className"), regions.CSIDriverOf(c.Provisioner)
 	fix := "install " + driver
-	if suggested := ch.cluster.Ground.Platform.SuggestedClass(c.Provisioner); suggested != "" {
+	if suggested := ch.cluster.Resources.Platform.SuggestedClass(c.Provisioner); suggested != "" {
 		return "create a StorageClass with " + suggested + " (volumeBindingMode: WaitForFirstConsumer), and set " + field +
 			" to its name; available StorageClasses: " + ch.joinUsableClasses()
 	} else if driver == "ebs.csi.aws.com" {
@@ -155,8 +155,8 @@ func (ch *checker) missingDriverHint(c regions.StorageClass, v poolVolume) strin
 }
 
 func (ch *checker) joinUsableClasses() string {
-	usable := lists.Filter(ch.cluster.Ground.StorageClasses, func(c regions.StorageClass) bool {
-		return ch.cluster.Ground.Platform.DriverState(c.Provisioner, nil) != regions.DriverMissing
+	usable := lists.Filter(ch.cluster.Resources.StorageClasses, func(c regions.StorageClass) bool {
+		return ch.cluster.Resources.Platform.DriverState(c.Provisioner, nil) != regions.DriverMissing
 	})
 	return cmp.Or(strings.Join(lists.Map(usable, func(c regions.StorageClass) string { return c.Name }), ", "), "none")
 }
@@ -167,7 +167,7 @@ func (ch *checker) checkDiskAttachable(c regions.StorageClass, volumes []poolVol
 	if regions.CSIDriverOf(c.Provisioner) != "pd.csi.storage.gke.io" || c.Disk == "dynamic" {
 		return
 	}
-	nodes := lists.Filter(ch.cluster.Ground.Nodes, func(n regions.NodeHeadroom) bool {
+	nodes := lists.Filter(ch.cluster.Resources.Nodes, func(n regions.NodeHeadroom) bool {
 		return slices.ContainsFunc(volumes, func(v poolVolume) bool { return v.pool.canScheduleOn(n) })
 	})
 	unfit := lists.Filter(nodes, func(n regions.NodeHeadroom) bool {
@@ -178,7 +178,7 @@ func (ch *checker) checkDiskAttachable(c regions.StorageClass, volumes []poolVol
 		return
 	}
 	level := provisioningLevel(volumes...)
-	if len(unfit) < len(nodes) || ch.cluster.Ground.Scaler != "" {
+	if len(unfit) < len(nodes) || ch.cluster.Resources.Scaler != "" {
 		level = Warning
 	}
 	ch.addCodedFinding(level, storageCheck, codeDiskNotAttachable, fmt.Sprintf("%s provisions %s disks, which %d of the %d eligible "+
@@ -209,7 +209,7 @@ func formatBytes(n int64) string { return resource.NewQuantity(n, resource.Binar
 
 // checkAllowedZones compares the class's allowedTopologies with the availability zones that the replicas must run in.
 func (ch *checker) checkAllowedZones(c regions.StorageClass, volumes []poolVolume) {
-	allowed := ch.cluster.Ground.ClassZones[c.Name]
+	allowed := ch.cluster.Resources.ClassZones[c.Name]
 	if len(allowed) == 0 {
 		return
 	}

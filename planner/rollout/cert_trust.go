@@ -14,16 +14,16 @@ import (
 // MountedCertificateChecker checks which certificate files have reached a replica. A kubelet takes about a minute to update a mounted
 // Secret.
 type MountedCertificateChecker interface {
-	// Arrived reports whether a replica has received the CA bundle, even if it has not loaded it yet.
-	Arrived(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error)
+	// HasCABundle reports whether a replica has received the CA bundle, even if it has not loaded it yet.
+	HasCABundle(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error)
 }
 
 // CertificateDistributor distributes the certificates that cert-manager issued to the replicas. Private keys never pass through the engine.
 type CertificateDistributor interface {
 	// Trust changes the CA bundle of a cluster's replicas, and keeps their certificates.
 	Trust(ctx context.Context, cluster string, state regions.CertificatesState) error
-	// HandOn distributes the issued certificates to the replicas.
-	HandOn(ctx context.Context, cluster string, state regions.CertificatesState) error
+	// Distribute distributes the issued certificates to the replicas.
+	Distribute(ctx context.Context, cluster string, state regions.CertificatesState) error
 	// EraseIssued deletes a Secret that cert-manager populated, or returns why it may not be deleted.
 	EraseIssued(ctx context.Context, cluster, name string) (why string, err error)
 }
@@ -67,7 +67,7 @@ func (c certificatesStep) waitForSecretPropagation(ctx context.Context) error {
 					continue
 				}
 				for _, id := range c.readyTLSReplicas(state) {
-					if arrived, err := c.run.Files.Arrived(ctx, id, *state.Certificates); err != nil {
+					if arrived, err := c.run.MountedCertificates.HasCABundle(ctx, id, *state.Certificates); err != nil {
 						missing = append(missing, fmt.Sprintf("pod %s to receive its new certificate (retrying after an error: %v)", id,
 							err))
 					} else if !arrived {
@@ -83,7 +83,7 @@ func (c certificatesStep) waitForSecretPropagation(ctx context.Context) error {
 
 // hasUnverifiedCertificates reports whether no run has confirmed yet that the replicas present their current certificates.
 func (c certificatesStep) hasUnverifiedCertificates(v clusterSnapshot) bool {
-	return v.states[c.step.Cluster].Record.Trust.Unproven != ""
+	return v.states[c.step.Cluster].Stored.Trust.Unproven != ""
 }
 
 // markCertificatesUnverified is called before new certificates are written, so that the next run verifies them after a crash. It does
@@ -120,7 +120,7 @@ func (x *planExecution) recordTrustedCAs(ctx context.Context) {
 
 // updateTrustRecord does nothing if the state ConfigMap does not exist yet; the step that creates it adds this entry.
 func (x *planExecution) updateTrustRecord(ctx context.Context, cluster string, edit func(*regions.TrustRecord)) error {
-	err := x.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+	err := x.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 		if !r.Exists {
 			return errNoStateConfigMap
 		}

@@ -183,7 +183,7 @@ func (d databaseClient) requireNotInstalled(ctx context.Context) error {
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
 			v := d.run.observeReachable(ctx, d.run.activeClusters())
 			for _, state := range v.sortedStates() {
-				if record := state.Record.Database; record.ClusterID != "" || record.Installed != "" {
+				if record := state.Stored.Database; record.ClusterID != "" || record.Installed != "" {
 					return nil, stalePlanError("the state ConfigMap in " + state.Cluster + " shows that a database was installed after " +
 						"the " +
 						"plan was created")
@@ -197,7 +197,7 @@ func (d databaseClient) requireNotInstalled(ctx context.Context) error {
 // updateDatabaseRecord changes the state ConfigMap in every cluster.
 func (d databaseClient) updateDatabaseRecord(ctx context.Context, change func(*regions.DatabaseRecord)) error {
 	for _, cluster := range d.run.activeClusters() {
-		err := d.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		err := d.run.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			change(&r.Database)
 			return nil
 		})

@@ -30,7 +30,7 @@ type healthPolicy struct {
 // healthChecker returns the step's health check, with the policy that the plan has set for the step.
 func (b stepBase) healthChecker() healthChecker {
 	return healthChecker{b, healthPolicy{
-		allowUnderReplicated: b.step.Payload.Growing || b.step.Traits().Replicas == planner.EffectAdds,
+		allowUnderReplicated: b.step.Payload.PrecedesScaleUp || b.step.Traits().Replicas == planner.EffectAdds,
 		allowQuotaExceeded:   b.step.Payload.MayBeFull,
 	}}
 }
@@ -148,7 +148,7 @@ func (g healthChecker) optionalHosts(v clusterSnapshot) []string {
 	unavailable := g.run.plan.UnavailableClusters()
 	var moving []regions.ReplicaID
 	for _, s := range g.run.plan.Steps {
-		if t := s.Traits(); t.Replicas == planner.EffectStops && !t.Removes || t.BringsBack {
+		if t := s.Traits(); t.Replicas == planner.EffectStops && !t.Removes || t.RestoresReplicas {
 			moving = append(moving, s.Payload.Targets...)
 		}
 	}
@@ -214,7 +214,7 @@ func (g healthChecker) isEnabled() bool {
 
 // waitUntilHealthy uses the topology's interval, or else the profile's.
 func (g healthChecker) waitUntilHealthy(ctx context.Context) error {
-	interval := g.run.Topology.Spec.Rollout.GateIntervalDuration()
+	interval := g.run.Topology.Spec.Rollout.HealthCheckIntervalDuration()
 	if interval == 0 {
 		interval = g.run.Profile.Hooks.HealthCheck.IntervalDuration()
 	}

@@ -66,7 +66,7 @@ func (d databaseClient) runMutatingHook(ctx context.Context, v clusterSnapshot, 
 // recordUpgrade records an unfinalized upgrade in every cluster. nil removes the entry.
 func (d databaseClient) recordUpgrade(ctx context.Context, upgrade *regions.UpgradeRecord) error {
 	for _, cluster := range d.run.activeClusters() {
-		err := d.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		err := d.run.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			r.Upgrade = upgrade
 			return nil
 		})

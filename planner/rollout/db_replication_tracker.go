@@ -21,7 +21,7 @@ type replicationTracker struct {
 func (c *replicationTracker) initFromPlan(healthCheck *profiles.HealthCheck, plan *planner.Plan) {
 	c.enabled = healthCheck != nil && slices.ContainsFunc(healthCheck.Tables,
 		func(t profiles.HealthTable) bool { return len(t.CountsMissing) > 0 }) &&
-		plan.HasStep(func(t planner.Traits) bool { return t.Gate })
+		plan.HasStep(func(t planner.Traits) bool { return t.IsHealthCheck })
 }
 
 // recordResult stores whether the database reported full replication for the serving pods. It returns true if that changed anything.

@@ -42,7 +42,7 @@ func (n dnsChecker) describeRecordMismatch(ctx context.Context, state regions.Cl
 		return n.describeViewMismatch(ctx, pod, state.LoadBalancerOf(pod.ID))
 	}
 	name := dns.ReplicaName(n.run.Topology, pod.ID)
-	answer, err := n.run.Authority.Lookup(ctx, name)
+	answer, err := n.run.DNS.Lookup(ctx, name)
 	if err != nil {
 		return fmt.Sprintf("%s: DNS lookup failed: %v", pod.ID, err)
 	}

@@ -13,9 +13,9 @@ import (
 
 func (n dnsChecker) lookupByViewer(ctx context.Context, name string) (map[string][]string, error) {
 	if n.run.Topology.MayHaveLoadBalancers() {
-		return n.run.Authority.LookupByViewer(ctx, name)
+		return n.run.DNS.LookupByViewer(ctx, name)
 	}
-	answer, err := n.run.Authority.Lookup(ctx, name)
+	answer, err := n.run.DNS.Lookup(ctx, name)
 	return map[string][]string{"": answer}, err
 }
 

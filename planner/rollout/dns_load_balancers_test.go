@@ -16,7 +16,7 @@ type fixedDNSViews map[string][]string
 func (fixedDNSViews) Lookup(context.Context, string) ([]string, error) {
 	return nil, errors.New("the servers disagree")
 }
-func (fixedDNSViews) Answers(context.Context, string) error { return nil }
+func (fixedDNSViews) CheckServers(context.Context, string) error { return nil }
 func (f fixedDNSViews) LookupByViewer(context.Context, string) (map[string][]string, error) {
 	return f, nil
 }
@@ -40,7 +40,7 @@ func TestDNSCheckWithLoadBalancers(t *testing.T) {
 		"pod record is removed":   {published, fixedDNSViews{"e1": nil, "w1": balancerIP}, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			x := &planExecution{Ports: Ports{Authority: tt.answers}}
+			x := &planExecution{Ports: Ports{DNS: tt.answers}}
 			x.Topology = &regions.Topology{Spec: regions.Spec{Network: regions.Network{LoadBalancer: &regions.LoadBalancer{}}}}
 			checker := dnsChecker{stepBase{run: x}}
 			v := clusterSnapshot{states: map[string]regions.ClusterState{"e1": {

@@ -39,8 +39,8 @@ type RunConfig struct {
 	// Templates are the planned pod templates ([planner.PlannedTemplates]); no others are rolled out. For a pool without an entry, the
 	// first template that its controller observes is used.
 	Templates planner.PodTemplates
-	// Former has the pod templates of the recorded topology, for adopting orphaned pods ([planner.NeedsPreviousTemplates]).
-	Former planner.PodTemplates
+	// PreviousTemplates has the pod templates of the recorded topology, for adopting orphaned pods ([planner.NeedsPreviousTemplates]).
+	PreviousTemplates planner.PodTemplates
 	// By identifies the user, command and quorate version for the run history. The engine fills in the rest.
 	By regions.RunRecord
 	// Changes are the plan's intended changes ([planner.IntendedChanges]), for the run history.
@@ -57,12 +57,12 @@ type RunConfig struct {
 	Term regions.Term
 	// Heartbeat is how often a wait repeats its message. The default is 30 seconds.
 	Heartbeat time.Duration
-	// GoesOn reports whether a new plan would make progress while the given cluster is unreachable. If so, the run stops so that its
-	// caller can build that plan. If nil, the run waits for the cluster until the usual timeout.
-	GoesOn func(ctx context.Context, cluster string) bool
-	// ByHand means that the caller does not build that plan automatically. The run then keeps waiting, and reports that re-running the
-	// command would continue.
-	ByHand bool
+	// CanContinueWithout reports whether a new plan would make progress while the given cluster is unreachable. If so, the run stops so
+	// that its caller can build that plan. If nil, the run waits for the cluster until the usual timeout.
+	CanContinueWithout func(ctx context.Context, cluster string) bool
+	// IsContinuedManually means that the caller does not build that plan automatically. The run then keeps waiting, and reports that
+	// re-running the command would continue.
+	IsContinuedManually bool
 	// CheckTestWrite, if set, fails until the database has acknowledged one of a drill's test writes. A full restart waits for that.
 	CheckTestWrite func() error
 	// Owner, if set, stops the run unless the deployment belongs to this Terraform state once the lock is held.
@@ -170,7 +170,7 @@ func (x *planExecution) runPlan(parent context.Context) error {
 		return err
 	}
 	x.Ports = lockCheckedPorts{x.Ports, x.lock}.wrapWriters() // before the Lease renewals start to read x.Ports
-	x.Records = stateWriterWithProgress{restoreGuard{x.Records, x}, x.history}
+	x.State = stateWriterWithProgress{restoreGuard{x.State, x}, x.history}
 	release, err := x.acquireLock(ctx)
 	if err != nil {
 		return err
@@ -262,7 +262,7 @@ func (x *planExecution) markInstalled(ctx context.Context) error {
 		return err
 	}
 	for _, cluster := range x.activeClusters() {
-		err := x.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		err := x.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			r.Database.Installed, r.Database.Unverified = x.Run, ""
 			return nil
 		})

@@ -38,7 +38,7 @@ func TestErrorsEscapeControlCharacters(t *testing.T) {
 			plan:      &planner.Plan{},
 		}).describePause(clusterSnapshot{
 			states: map[string]regions.ClusterState{
-				"e1": {Record: regions.StateConfigMap{Control: regions.RunControl{Pause: &regions.Pause{On: true, By: forged, At: now}}}},
+				"e1": {Stored: regions.StateConfigMap{Control: regions.RunControl{Pause: &regions.Pause{On: true, By: forged, At: now}}}},
 			},
 		})),
 		"another template": &planner.TemplateDriftError{Changes: []planner.FieldChange{{

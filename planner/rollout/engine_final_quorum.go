@@ -60,7 +60,7 @@ const readinessGrace = 30 * time.Second
 // awaitFinalReadiness lets the pods' readiness catch up with a health check that has passed, because the run's summary is based on it. A
 // replica that stays unready fails no run.
 func (x *planExecution) awaitFinalReadiness(ctx context.Context) {
-	if !x.plan.HasStep(func(t planner.Traits) bool { return t.MovesLeader || t.Calm }) {
+	if !x.plan.HasStep(func(t planner.Traits) bool { return t.MovesLeader || t.IsPlannedOutage }) {
 		return
 	}
 	ctx, cancel := x.Clock.WithTimeout(ctx, readinessGrace)
@@ -96,7 +96,7 @@ func (x *planExecution) checkFinalQuorum(ctx context.Context) error {
 	// One successful read proves the quorum of a single group, but not that of every range.
 	if len(unreachable) > 0 || members.Layout.Model == regions.ModelQuorumGroup {
 		reports := stepBase{run: x}.databaseClient().client().ReplicaReports(ctx, x.Profile, states)
-		if slices.ContainsFunc(reports, func(r regions.ReplicaReport) bool { return r.Serves }) {
+		if slices.ContainsFunc(reports, func(r regions.ReplicaReport) bool { return r.HasQuorumRead }) {
 			return nil
 		}
 	}
@@ -116,7 +116,7 @@ func (x *planExecution) removedClusters() []string {
 		out = slices.Clone(x.plan.Recovery.Lost)
 	}
 	for _, s := range x.plan.Steps {
-		if news := s.Traits().News; news == regions.ChangeClusterRemoved || news == regions.ChangeClusterCleanedUp {
+		if news := s.Traits().HistoryChange; news == regions.ChangeClusterRemoved || news == regions.ChangeClusterCleanedUp {
 			out = append(out, s.Cluster)
 		}
 	}
@@ -137,7 +137,7 @@ func (x *planExecution) evacuatedClusters(v clusterSnapshot) []string {
 // data is replaced says nothing about its successor.
 func (x *planExecution) isQuorumExpected(members regions.Membership) bool {
 	replacesData := x.plan.Recovery != nil && x.plan.Recovery.ReplacesData
-	if !x.plan.Lifecycle().IsNew() && x.plan.Promise.Now.HasQuorum() && !replacesData {
+	if !x.plan.Lifecycle().IsNew() && x.plan.Goal.Now.HasQuorum() && !replacesData {
 		return true
 	}
 	return hasQuorumWith(members, lists.FlatMap(x.plan.Steps, func(s planner.Step) []regions.ReplicaID {
@@ -154,7 +154,7 @@ func (x *planExecution) isQuorumLostByUpdate(v clusterSnapshot, members regions.
 	for id := range members.Down {
 		state := v.states[id.Cluster]
 		updated := slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool {
-			return s.Traits().Replicas == planner.EffectRestarts && !s.Traits().AsTheyWere && slices.Contains(s.Disrupts, id)
+			return s.Traits().Replicas == planner.EffectRestarts && !s.Traits().KeepsTemplate && slices.Contains(s.Disrupts, id)
 		})
 		switch r := v.replica(id); {
 		case r.Pod == nil || quorum.IsOnFailedNode(state, *r.Pod):

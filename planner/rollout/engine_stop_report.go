@@ -139,12 +139,12 @@ func (x *planExecution) replaceHint(v clusterSnapshot, cause error) string {
 
 // hasGivenEmptyVolume reports whether the plan replaces or discards the replica's volume, and the previous volume is gone.
 func (x *planExecution) hasGivenEmptyVolume(state regions.ClusterState, id regions.ReplicaID) bool {
-	change := state.Record.MembershipChangeOf(id)
+	change := state.Stored.MembershipChangeOf(id)
 	isReplaced := change != nil &&
 		!slices.ContainsFunc(change.Disks, func(old regions.RetainedVolumeRef) bool { return old.FindPVC(state) != nil })
 	return slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool {
 		return slices.Contains(s.Payload.Targets, id) &&
-			(s.Payload.Replaces && isReplaced || s.Payload.LoseDisk && planner.VolumeAtRiskReason(state, id) == "")
+			(s.Payload.Replaces && isReplaced || s.Payload.DiscardVolume && planner.VolumeAtRiskReason(state, id) == "")
 	})
 }
 
@@ -232,7 +232,7 @@ func describeCluster(v clusterSnapshot, cluster string) string {
 // describeLeftovers lists terminating StatefulSets and orphaned pods.
 func describeLeftovers(state regions.ClusterState) []string {
 	var out, pods []string
-	for _, name := range state.Ending {
+	for _, name := range state.Terminating {
 		out = append(out, "StatefulSet "+name+" is being deleted")
 	}
 	for _, r := range replicas.WithReadReplicas(state) {

@@ -44,14 +44,14 @@ func TestRecoveryHintDependsOnCause(t *testing.T) {
 // Orphaned pods and terminating StatefulSets are reported, even next to an intact StatefulSet.
 func TestDescribeClusterReportsLeftovers(t *testing.T) {
 	t.Parallel()
-	pod := regions.PodState{ID: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, Phase: "Running", Loose: &regions.OrphanedPod{}}
+	pod := regions.PodState{ID: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, Phase: "Running", Orphaned: &regions.OrphanedPod{}}
 	pods, terminating, other := []regions.PodState{pod}, []string{"bank"}, []regions.StatefulSetState{{Name: "other"}}
 	reported := map[string]string{}
 	for name, state := range map[string]regions.ClusterState{
 		"nothing":                       {},
 		"a pod":                         {Pods: pods},
-		"a terminating StatefulSet":     {Ending: terminating},
-		"both":                          {Pods: pods, Ending: terminating},
+		"a terminating StatefulSet":     {Terminating: terminating},
+		"both":                          {Pods: pods, Terminating: terminating},
 		"another StatefulSet":           {StatefulSets: other},
 		"a pod and another StatefulSet": {StatefulSets: other, Pods: pods},
 	} {

@@ -44,8 +44,8 @@ type Event struct {
 	Checks *planner.CheckResult `json:"checks,omitempty"`
 	// Until is when a step_wait for an unreachable cluster times out and stops the run.
 	Until time.Time `json:"until,omitzero"`
-	// Without reports whether re-running the command now would continue without that cluster.
-	Without bool `json:"without,omitempty"`
+	// CanContinueWithout reports whether re-running the command now would continue without that cluster.
+	CanContinueWithout bool `json:"without,omitempty"`
 }
 
 // WaitReason is what a step waits for other than the clusters: a user or a maintenance window.
@@ -60,12 +60,13 @@ const (
 
 // Health is the status of all replicas at one moment, according to their pods. It is informational: no step depends on it.
 type Health struct {
-	Replicas []ReplicaHealth        `json:"replicas"`         // including those being removed, in rollout order
-	Silent   []string               `json:"silent,omitempty"` // unreachable clusters, sorted
-	Exposure regions.FaultTolerance `json:"exposure"`         // the current fault tolerance
-	// Unsure means that the fault tolerance is unknown. Exposure is then based only on readiness, which the database has not confirmed.
-	Unsure bool `json:"unsure,omitempty"`
-	// HealthCheckFailed means that Unsure is set because the last database health check failed or got no response.
+	Replicas       []ReplicaHealth        `json:"replicas"`         // including those being removed, in rollout order
+	Unreachable    []string               `json:"silent,omitempty"` // unreachable clusters, sorted
+	FaultTolerance regions.FaultTolerance `json:"exposure"`         // the current fault tolerance
+	// IsUnknown means that the fault tolerance is unknown. FaultTolerance is then based only on readiness, which the database has not
+	// confirmed.
+	IsUnknown bool `json:"unsure,omitempty"`
+	// HealthCheckFailed means that IsUnknown is set because the last database health check failed or got no response.
 	HealthCheckFailed bool `json:"health_check_failed,omitempty"`
 }
 

@@ -27,14 +27,14 @@ var errNeedsApproval = errors.New("the run is waiting for `quorate resume`, an a
 // pendingApproval returns the resume, approval or maintenance window that the step must wait for, or "". Only a pause stops a rollback,
 // or the repair of stuck or missing replicas.
 func (g disruptionGuard) pendingApproval(v clusterSnapshot, targets []regions.ReplicaID) (WaitReason, string) {
-	if g.step.Traits().Calm {
+	if g.step.Traits().IsPlannedOutage {
 		return "", "" // the user starts it by hand, and the check "pause" stops it
 	}
 	states, rollout := g.run.statesWithMajorityApprovals(v), g.run.Topology.Spec.Rollout
 	if by := g.run.describePause(v); by != "" && !g.policy.ignorePause {
 		return AwaitsResume, "`quorate resume`: " + by
 	}
-	if g.run.By.TakesBack != "" || v.areAll(targets, replicas.Replica.IsStuck) || g.classify(v, targets).Skips(disruption.AwaitApproval) {
+	if g.run.By.Reverts != "" || v.areAll(targets, replicas.Replica.IsStuck) || g.classify(v, targets).Skips(disruption.AwaitApproval) {
 		return "", ""
 	}
 	region := g.policy.approvalRegion
@@ -53,7 +53,7 @@ func (g disruptionGuard) pendingApproval(v clusterSnapshot, targets []regions.Re
 func describeMinorityApproval(states []regions.ClusterState, region, run string) string {
 	var approvedIn []string
 	for _, s := range states {
-		if s.Record.Control.Approved[region] == run {
+		if s.Stored.Control.Approved[region] == run {
 			approvedIn = append(approvedIn, s.Cluster)
 		}
 	}
@@ -66,7 +66,7 @@ func describeMinorityApproval(states []regions.ClusterState, region, run string)
 // statesWithMajorityApprovals returns the states with only those pauses and approvals that enough clusters have recorded. Excluded and
 // evacuated regions have no vote.
 func (x *planExecution) statesWithMajorityApprovals(v clusterSnapshot) []regions.ClusterState {
-	excluded := planner.ClustersInRegions(x.Topology, slices.Concat(x.plan.Without, x.plan.EvacuatedRegions()))
+	excluded := planner.ClustersInRegions(x.Topology, slices.Concat(x.plan.ExcludedRegions, x.plan.EvacuatedRegions()))
 	return regions.NewStateQuorum(x.Topology, excluded).MajorityView(v.sortedStates())
 }
 

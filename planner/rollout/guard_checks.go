@@ -139,7 +139,8 @@ func (b stepBase) collectEvidence(ctx context.Context, check planner.StepCheck, 
 
 func (b stepBase) plannerInput(seen clusterSnapshot) planner.Input {
 	return b.withObservations(planner.Input{
-		Topology: b.run.Topology, Profile: b.run.Profile, Desired: b.run.Desired, Former: b.run.Former, Evidence: evidence.Log{},
+		Topology: b.run.Topology, Profile: b.run.Profile, Desired: b.run.Desired, PreviousTemplates: b.run.PreviousTemplates,
+		Evidence: evidence.Log{},
 	}, seen)
 }
 
@@ -172,7 +173,7 @@ func (b stepBase) observeLostClusters(ctx context.Context) (out []planner.Observ
 	recovery := b.run.plan.Recovery
 	for _, state := range b.run.Ports.observeReachable(ctx, recovery.Lost).sortedStates() {
 		isSame := func(l planner.RemovedClusterView) bool { return l.Name == state.Cluster && l.UID == state.UID }
-		if slices.Contains(recovery.Stopped, state.Cluster) || slices.ContainsFunc(b.run.plan.Leavers, isSame) {
+		if slices.Contains(recovery.Stopped, state.Cluster) || slices.ContainsFunc(b.run.plan.RemovedClusters, isSame) {
 			out = append(out, planner.Observation{Cluster: state.Cluster, State: state})
 		}
 	}

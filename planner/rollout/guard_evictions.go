@@ -73,7 +73,7 @@ func (x *planExecution) blockEvictions(ctx context.Context, clusters []string) (
 	errs := make([]error, len(clusters))
 	group := x.Clock.Group()
 	for i, cluster := range clusters {
-		group.Go(func() error { allowed[i], errs[i] = x.Evictions.Hold(ctx, cluster); return nil })
+		group.Go(func() error { allowed[i], errs[i] = x.Evictions.Block(ctx, cluster); return nil })
 	}
 	_ = group.Wait() // errors are in errs
 	if ctx.Err() == nil {
@@ -141,7 +141,7 @@ func (x *planExecution) releaseEvictionBlockAfter(ctx context.Context, s planner
 // healthCheckStepAfter returns the step after s that checks database health, reverts a drill or removes a stopped member, or "".
 func healthCheckStepAfter(p *planner.Plan, s planner.Step) string {
 	for _, next := range p.Steps {
-		if t := next.Traits(); (t.Gate || t.BringsBack || next.Payload.Stopped) && slices.Contains(next.Needs, s.ID) {
+		if t := next.Traits(); (t.IsHealthCheck || t.RestoresReplicas || next.Payload.Stopped) && slices.Contains(next.Needs, s.ID) {
 			return next.ID
 		}
 	}

@@ -138,7 +138,7 @@ func (b stepBase) reachabilityChecker() reachabilityChecker { return reachabilit
 // isEnabled reports whether the deployment has load balancers, or should have.
 func (r reachabilityChecker) isEnabled(v clusterSnapshot) bool {
 	return r.run.Topology.MayHaveLoadBalancers() && slices.ContainsFunc(v.sortedStates(), func(s regions.ClusterState) bool {
-		return len(s.LoadBalancers) > 0 || s.Record.LoadBalancers != nil
+		return len(s.LoadBalancers) > 0 || s.Stored.LoadBalancers != nil
 	})
 }
 

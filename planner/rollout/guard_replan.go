@@ -30,7 +30,7 @@ func (b stepBase) recheckBeforeIrreversibleStep(ctx context.Context) error {
 	if !b.run.plan.IsCheckedAgainByReplanning(b.step) {
 		return nil
 	}
-	if b.step.Traits().News == regions.ChangeFinalized {
+	if b.step.Traits().HistoryChange == regions.ChangeFinalized {
 		if err := b.recoveryGuard().waitForApproval(ctx, nil); err != nil {
 			return err
 		}

@@ -74,7 +74,7 @@ func (h *historyRecorder) setOutcome(ctx context.Context, err error) {
 		outcome = regions.OutcomeInterrupted
 	default:
 		outcome, reason = regions.OutcomeFailed, err.Error()
-		h.run.Silence = isUnreachableError(err) || errors.Is(err, ErrNoLockQuorum)
+		h.run.WasUnreachable = isUnreachableError(err) || errors.Is(err, ErrNoLockQuorum)
 	}
 	if h.run.Outcome != outcome || h.run.Reason != reason {
 		h.run.Outcome, h.run.Reason, h.run.Ended = outcome, reason, truncateToMillisUTC(h.Now())
@@ -131,7 +131,7 @@ func (h *historyRecorder) writeProgress(ctx context.Context) *clock.Group {
 		group.Go(func() error {
 			ctx, cancel := h.Clock.WithTimeout(ctx, historyWriteTimeout)
 			defer cancel()
-			err := h.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+			err := h.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 				if !r.Exists {
 					return errNoStateConfigMap
 				}
@@ -183,7 +183,7 @@ func (c stateWriterWithProgress) Update(ctx context.Context, cluster string, cha
 			return err
 		}
 		entry := run
-		entry.Told = truncateToMillisUTC(c.history.Now())
+		entry.Updated = truncateToMillisUTC(c.history.Now())
 		var topologyErr error
 		r.Runs, historyErr = c.history.cache.appendRun(r.Runs, entry)
 		r.Topologies, topologyErr = c.history.cache.appendTopology(r.Topologies, c.history.TopologyText)

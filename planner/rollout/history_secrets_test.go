@@ -39,7 +39,7 @@ func TestEveryRunRedactsRecordedSecrets(t *testing.T) {
 	assert.NilError(t, writer.Close())
 
 	record := &fakeStateConfigMap{regions.StateConfigMap{Topologies: regions.TopologyHistory(compressed.String())}}
-	x := &planExecution{Ports: Ports{Records: record, Now: time.Now}, RunConfig: RunConfig{Run: "r1"}, plan: &planner.Plan{}}
+	x := &planExecution{Ports: Ports{State: record, Now: time.Now}, RunConfig: RunConfig{Run: "r1"}, plan: &planner.Plan{}}
 	assert.NilError(t, stateWriterWithProgress{record, newHistoryRecorder(x)}.Update(t.Context(), "e1",
 		func(*regions.StateConfigMap) error { return nil }))
 	reader, err := gzip.NewReader(strings.NewReader(string(record.Topologies)))

@@ -32,13 +32,13 @@ func (l lockCheckedPorts) write(send func() error) error {
 
 func (l lockCheckedPorts) wrapWriters() Ports {
 	p := l.ports
-	p.Objects, p.StatefulSets, p.Pods, p.Records = lockCheckedObjects{l}, lockCheckedStatefulSets{l}, lockCheckedPods{l},
+	p.Objects, p.StatefulSets, p.Pods, p.State = lockCheckedObjects{l}, lockCheckedStatefulSets{l}, lockCheckedPods{l},
 		lockCheckedStateConfigMaps{l}
-	p.Evictions, p.Credentials, p.Faults, p.Removal = lockCheckedEvictions{l}, lockCheckedCredentials{l}, lockCheckedFaults{l},
+	p.Evictions, p.Credentials, p.Faults, p.Destroyer = lockCheckedEvictions{l}, lockCheckedCredentials{l}, lockCheckedFaults{l},
 		lockCheckedDestroyer{l}
-	p.Certificates, p.HandingOn = lockCheckedCertificates{l}, lockCheckedCertificates{l}
+	p.Certificates, p.Distributor = lockCheckedCertificates{l}, lockCheckedCertificates{l}
 	p.MemberLists, p.Volumes = lockCheckedMemberLists{l}, lockCheckedVolumeRetainer{l}
-	p.Disposal, p.Resizing, p.Withdrawal = lockCheckedVolumeDiscarder{l}, lockCheckedVolumeExpander{l}, lockCheckedClusterCleaner{l}
+	p.Discarder, p.Expander, p.Cleaner = lockCheckedVolumeDiscarder{l}, lockCheckedVolumeExpander{l}, lockCheckedClusterCleaner{l}
 	p.Workspaces, p.Attacher = lockCheckedWorkspaces{l}, lockCheckedAttacher{l}
 	p.Services, p.Hairpin = lockCheckedLoadBalancers{l}, lockCheckedLoadBalancers{l}
 	p.Secrets, p.Accounts = lockCheckedSecrets{p.Secrets, l}, lockCheckedAccounts{p.Accounts, l}
@@ -134,14 +134,14 @@ func (l lockCheckedStateConfigMaps) Update(ctx context.Context, cluster string, 
 		}
 		return change(r)
 	}
-	return l.write(func() error { return l.ports.Records.Update(ctx, cluster, fenced) })
+	return l.write(func() error { return l.ports.State.Update(ctx, cluster, fenced) })
 }
 
 // lockCheckedEvictions writes nothing after the lock is lost, because the new holder may be blocking evictions itself.
 type lockCheckedEvictions struct{ lockCheckedPorts }
 
-func (l lockCheckedEvictions) Hold(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
-	return withLock(l.lock, func() ([]regions.ReplicaID, error) { return l.ports.Evictions.Hold(ctx, cluster) })
+func (l lockCheckedEvictions) Block(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
+	return withLock(l.lock, func() ([]regions.ReplicaID, error) { return l.ports.Evictions.Block(ctx, cluster) })
 }
 
 func (l lockCheckedEvictions) Release(ctx context.Context, cluster string) error {
@@ -169,41 +169,42 @@ func (l lockCheckedFaults) Renew(ctx context.Context, cluster string) error {
 	return l.write(func() error { return l.ports.Faults.Renew(ctx, cluster) })
 }
 
-// End does not need the lock: a run may always revert its own failure.
-func (l lockCheckedFaults) End(ctx context.Context, cluster string) error {
-	return l.ports.Faults.End(ctx, cluster)
+// Revert does not need the lock: a run may always revert its own failure.
+func (l lockCheckedFaults) Revert(ctx context.Context, cluster string) error {
+	return l.ports.Faults.Revert(ctx, cluster)
 }
 
 type lockCheckedDestroyer struct{ lockCheckedPorts }
 
-func (l lockCheckedDestroyer) End(ctx context.Context, cluster string, sts regions.StatefulSetState) error {
-	return l.write(func() error { return l.ports.Removal.End(ctx, cluster, sts) })
+func (l lockCheckedDestroyer) DeleteStatefulSet(ctx context.Context, cluster string, sts regions.StatefulSetState) error {
+	return l.write(func() error { return l.ports.Destroyer.DeleteStatefulSet(ctx, cluster, sts) })
 }
 
-func (l lockCheckedDestroyer) EraseClaim(ctx context.Context, cluster, name string) error {
-	return l.write(func() error { return l.ports.Removal.EraseClaim(ctx, cluster, name) })
+func (l lockCheckedDestroyer) DeleteDataPVC(ctx context.Context, cluster, name string) error {
+	return l.write(func() error { return l.ports.Destroyer.DeleteDataPVC(ctx, cluster, name) })
 }
 
 type lockCheckedCertificates struct{ lockCheckedPorts }
 
 func (l lockCheckedCertificates) Trust(ctx context.Context, cluster string, given regions.CertificatesState) error {
-	return l.write(func() error { return l.ports.HandingOn.Trust(ctx, cluster, given) })
+	return l.write(func() error { return l.ports.Distributor.Trust(ctx, cluster, given) })
 }
 
-func (l lockCheckedCertificates) HandOn(ctx context.Context, cluster string, given regions.CertificatesState) error {
-	return l.write(func() error { return l.ports.HandingOn.HandOn(ctx, cluster, given) })
+func (l lockCheckedCertificates) Distribute(ctx context.Context, cluster string, given regions.CertificatesState) error {
+	return l.write(func() error { return l.ports.Distributor.Distribute(ctx, cluster, given) })
 }
 
 func (l lockCheckedCertificates) EraseIssued(ctx context.Context, cluster, name string) (string, error) {
-	return withLock(l.lock, func() (string, error) { return l.ports.HandingOn.EraseIssued(ctx, cluster, name) })
+	return withLock(l.lock, func() (string, error) { return l.ports.Distributor.EraseIssued(ctx, cluster, name) })
 }
 
 func (l lockCheckedCertificates) Issue(ctx context.Context, cluster string, generation int) error {
 	return l.write(func() error { return l.ports.Certificates.Issue(ctx, cluster, generation) })
 }
 
-func (l lockCheckedCertificates) Shown(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
-	return l.ports.Certificates.Shown(ctx, id, state)
+func (l lockCheckedCertificates) PresentsCertificate(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool,
+	error) {
+	return l.ports.Certificates.PresentsCertificate(ctx, id, state)
 }
 
 type lockCheckedMemberLists struct{ lockCheckedPorts }
@@ -218,22 +219,22 @@ func (l lockCheckedVolumeRetainer) Retain(ctx context.Context, cluster string, d
 	return l.write(func() error { return l.ports.Volumes.Retain(ctx, cluster, disk) })
 }
 
-func (l lockCheckedVolumeRetainer) GiveUp(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
-	return l.write(func() error { return l.ports.Volumes.GiveUp(ctx, cluster, disk) })
+func (l lockCheckedVolumeRetainer) DeletePVC(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
+	return l.write(func() error { return l.ports.Volumes.DeletePVC(ctx, cluster, disk) })
 }
 
-func (l lockCheckedVolumeRetainer) Keep(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
-	return l.write(func() error { return l.ports.Volumes.Keep(ctx, cluster, disk) })
+func (l lockCheckedVolumeRetainer) BindRetainedPVC(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
+	return l.write(func() error { return l.ports.Volumes.BindRetainedPVC(ctx, cluster, disk) })
 }
 
 type lockCheckedVolumeExpander struct{ lockCheckedPorts }
 
-func (l lockCheckedVolumeExpander) Grow(ctx context.Context, cluster string, pvc regions.PVCState, size string) error {
-	return l.write(func() error { return l.ports.Resizing.Grow(ctx, cluster, pvc, size) })
+func (l lockCheckedVolumeExpander) Expand(ctx context.Context, cluster string, pvc regions.PVCState, size string) error {
+	return l.write(func() error { return l.ports.Expander.Expand(ctx, cluster, pvc, size) })
 }
 
 func (l lockCheckedVolumeExpander) Orphan(ctx context.Context, cluster string, sts regions.StatefulSetState) error {
-	return l.write(func() error { return l.ports.Resizing.Orphan(ctx, cluster, sts) })
+	return l.write(func() error { return l.ports.Expander.Orphan(ctx, cluster, sts) })
 }
 
 type lockCheckedVolumeDiscarder struct{ lockCheckedPorts }
@@ -241,7 +242,7 @@ type lockCheckedVolumeDiscarder struct{ lockCheckedPorts }
 func (l lockCheckedVolumeDiscarder) Discard(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) (regions.DeletionRemnants,
 	error,
 ) {
-	return withLock(l.lock, func() (regions.DeletionRemnants, error) { return l.ports.Disposal.Discard(ctx, cluster, disk) })
+	return withLock(l.lock, func() (regions.DeletionRemnants, error) { return l.ports.Discarder.Discard(ctx, cluster, disk) })
 }
 
 type lockCheckedRetainedPVs struct{ lockCheckedPorts }
@@ -256,16 +257,16 @@ func (l lockCheckedRetainedPVs) Restore(ctx context.Context, cluster string, dis
 
 type lockCheckedClusterCleaner struct{ lockCheckedPorts }
 
-func (l lockCheckedClusterCleaner) EndAuthority(ctx context.Context, cluster string) ([]string, error) {
-	return withLock(l.lock, func() ([]string, error) { return l.ports.Withdrawal.EndAuthority(ctx, cluster) })
+func (l lockCheckedClusterCleaner) DeleteDNSServer(ctx context.Context, cluster string) ([]string, error) {
+	return withLock(l.lock, func() ([]string, error) { return l.ports.Cleaner.DeleteDNSServer(ctx, cluster) })
 }
 
 func (l lockCheckedClusterCleaner) EndLeases(ctx context.Context, cluster, holder string) ([]string, error) {
-	return withLock(l.lock, func() ([]string, error) { return l.ports.Withdrawal.EndLeases(ctx, cluster, holder) })
+	return withLock(l.lock, func() ([]string, error) { return l.ports.Cleaner.EndLeases(ctx, cluster, holder) })
 }
 
 func (l lockCheckedClusterCleaner) EndAccess(ctx context.Context, cluster, removed string) ([]string, error) {
-	return withLock(l.lock, func() ([]string, error) { return l.ports.Withdrawal.EndAccess(ctx, cluster, removed) })
+	return withLock(l.lock, func() ([]string, error) { return l.ports.Cleaner.EndAccess(ctx, cluster, removed) })
 }
 
 type lockCheckedWorkspaces struct{ lockCheckedPorts }

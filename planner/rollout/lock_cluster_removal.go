@@ -39,7 +39,7 @@ func (l *deploymentLock) requireOutsideLockQuorum(cluster string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.quorum
-	if l.epoch == 0 || !e.Open && !slices.Contains(e.Voters, cluster) && !slices.Contains(e.Former, cluster) {
+	if l.epoch == 0 || !e.Open && !slices.Contains(e.Voters, cluster) && !slices.Contains(e.PreviousVoters, cluster) {
 		return nil
 	}
 	return fmt.Errorf("cannot confirm that the deployment lock no longer depends on cluster %s. To confirm that, this run needs the "+

@@ -49,9 +49,9 @@ func (c lockElection) runElection(ctx context.Context) error {
 	}
 	recorded := map[string]regions.LockQuorum{}
 	for cluster, term := range terms {
-		recorded[cluster] = term.Electorate
+		recorded[cluster] = term.Quorum
 	}
-	quorum := regions.ResolveLockQuorumOrRecorded(c.Topology, recorded, c.RunConfig.Term.Electorate)
+	quorum := regions.ResolveLockQuorumOrRecorded(c.Topology, recorded, c.RunConfig.Term.Quorum)
 	if !c.hasMajority(quorum, c.heldLeases) {
 		return c.noQuorumError(quorum)
 	}
@@ -60,7 +60,7 @@ func (c lockElection) runElection(ctx context.Context) error {
 		return nil
 	}
 	err = c.writeTerms(ctx, quorum, func(cluster string) regions.Term {
-		return regions.Term{Epoch: epoch, Electorate: terms[cluster].Electorate}
+		return regions.Term{Epoch: epoch, Quorum: terms[cluster].Quorum}
 	})
 	if err == nil && !quorum.Open {
 		quorum.LockQuorum, err = c.reconfigureQuorum(ctx, quorum.LockQuorum.WithEpoch(epoch), epoch)
@@ -79,7 +79,7 @@ func (c lockElection) reconfigureQuorum(ctx context.Context, current regions.Loc
 		current = next
 		next, done = current.NextTransition(regions.DeclaredLockVoters(c.Topology))
 		err := c.writeTerms(ctx, regions.EffectiveLockQuorum{LockQuorum: current}, func(string) regions.Term {
-			return regions.Term{Epoch: epoch, Electorate: current}
+			return regions.Term{Epoch: epoch, Quorum: current}
 		})
 		if err != nil || len(c.excludedRegions()) > 0 {
 			return current, err // with excluded regions, a run may proceed but not change the quorum
@@ -92,7 +92,7 @@ func (c lockElection) reconfigureQuorum(ctx context.Context, current regions.Loc
 func (c lockElection) noQuorumError(quorum regions.EffectiveLockQuorum) error {
 	voters := c.effectiveQuorum(quorum)
 	lacking, alone := voters.UnmetQuorum(c.holdsLease), ""
-	if lacking != voters.Beside && quorum.By != "" {
+	if lacking != voters.Second && quorum.By != "" {
 		alone = " (as recorded only in " + quorum.By + ")"
 	}
 	return fmt.Errorf("%w. This run holds the Lease only in %s. The clusters that count towards the majority are %s%s", ErrNoLockQuorum,
@@ -133,7 +133,7 @@ func (c lockElection) excludedRegions() []string {
 	if len(c.plan.UntouchedRemovedClusters()) > 0 && len(c.plan.UnavailableClusters()) == 0 {
 		return nil
 	}
-	return c.plan.Without
+	return c.plan.ExcludedRegions
 }
 
 func (c lockElection) hasMajority(e regions.EffectiveLockQuorum, held []string) bool {

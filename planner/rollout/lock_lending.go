@@ -44,7 +44,7 @@ func (g disruptionGuard) lendLockBeforeStep(ctx context.Context, v clusterSnapsh
 	extendsTimeout *bool,
 ) []string {
 	loans := g.updatePermit(nil).loans
-	mayLend := !check.RestoresService && !g.step.Traits().Calm && !g.policy.ignorePause && (isBlocked || loans == 0)
+	mayLend := !check.RestoresService && !g.step.Traits().IsPlannedOutage && !g.policy.ignorePause && (isBlocked || loans == 0)
 	missing := g.lendLock(ctx, v, mayLend)
 	*extendsTimeout = *extendsTimeout || len(missing) > 0 && loans <= len(g.run.Topology.MemberReplicas())
 	return missing
@@ -90,7 +90,8 @@ func (b stepBase) offerLeases(ctx context.Context, id regions.ReplicaID) {
 // mayLendLock is false if another step may write, or if the run holds the lock by rules that a drain does not follow.
 func (x *planExecution) mayLendLock() bool {
 	p := x.plan
-	return x.runningSteps.Load() == 1 && p.Recovery == nil && len(p.Without)+len(p.Leavers) == 0 && x.lock.checkHeld() == nil
+	return x.runningSteps.Load() == 1 && p.Recovery == nil && len(p.ExcludedRegions)+len(p.RemovedClusters) == 0 &&
+		x.lock.checkHeld() == nil
 }
 
 func evictionNeedingLock(v clusterSnapshot, now time.Time) (regions.ReplicaID, bool) {

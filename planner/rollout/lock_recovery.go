@@ -38,7 +38,7 @@ func (c lockElection) runUnanimousElection(ctx context.Context) error {
 		return err
 	}
 	for _, cluster := range remaining {
-		if err := c.Fence.SetTerm(ctx, cluster, c.Run, regions.Term{Epoch: epoch, Electorate: terms[cluster].Electorate}); err != nil {
+		if err := c.Fence.SetTerm(ctx, cluster, c.Run, regions.Term{Epoch: epoch, Quorum: terms[cluster].Quorum}); err != nil {
 			return fmt.Errorf("cannot acquire the deployment lock in %s: %w", cluster, err)
 		}
 	}
@@ -64,7 +64,7 @@ type resetLockStep struct{ stepBase }
 
 func (s resetLockStep) performStep(ctx context.Context) error {
 	epoch := s.run.lock.currentEpoch()
-	term := regions.Term{Epoch: epoch, Electorate: regions.LockQuorum{Voters: regions.DeclaredLockVoters(s.run.Topology)}.WithEpoch(epoch)}
+	term := regions.Term{Epoch: epoch, Quorum: regions.LockQuorum{Voters: regions.DeclaredLockVoters(s.run.Topology)}.WithEpoch(epoch)}
 	return s.pollAllClusters(ctx, s.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) error {
 		if err := s.journalIntent(ctx, s.step.Summary, seen); err != nil {
 			return err

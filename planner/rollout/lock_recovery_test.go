@@ -37,7 +37,7 @@ func newRecoveryExecution(now *time.Time) (*planExecution, memoryFence) {
 		x.plan.Clusters = append(x.plan.Clusters, planner.ClusterView{Name: name, Reachable: true})
 	}
 	for _, name := range x.clustersToLock() {
-		fence.terms[name] = regions.Term{Epoch: 4, Electorate: voters}
+		fence.terms[name] = regions.Term{Epoch: 4, Quorum: voters}
 		x.lock.recordRenewal(name, *now)
 	}
 	return x, fence
@@ -56,7 +56,7 @@ func TestRecoveryNeedsTheLeaseOfEveryRemainingCluster(t *testing.T) {
 	assert.NilError(t, x.establishEpoch(t.Context(), []string{"a", "b", "c"}))
 	assert.NilError(t, x.lock.checkHeld())
 	for _, name := range []string{"a", "b", "c"} { // other runs still need a majority of all seven
-		assert.DeepEqual(t, fence.terms[name], regions.Term{Epoch: 5, Electorate: before.Electorate})
+		assert.DeepEqual(t, fence.terms[name], regions.Term{Epoch: 5, Quorum: before.Quorum})
 	}
 }
 

@@ -229,7 +229,7 @@ func recordedMembers(members regions.DatabaseMembers, change *regions.Membership
 		return nil
 	}
 	return slices.DeleteFunc(members.WithIDs(change.Members), func(m regions.DatabaseMember) bool {
-		return m.Replica != change.Replica && (m.Address != "" || m.Live && !m.Leaving)
+		return m.Replica != change.Replica && (m.Address != "" || m.Live && !m.Removing)
 	})
 }
 
@@ -245,7 +245,7 @@ func unidentifiedDeadMembers(members regions.DatabaseMembers, seen clusterSnapsh
 func (b stepBase) recordMembershipChange(ctx context.Context, id regions.ReplicaID, kind regions.MembershipChangeKind,
 	change func(*regions.MembershipChange),
 ) error {
-	err := b.run.Records.Update(ctx, id.Cluster, func(r *regions.StateConfigMap) error {
+	err := b.run.State.Update(ctx, id.Cluster, func(r *regions.StateConfigMap) error {
 		move := regions.MembershipChange{Replica: id}
 		if earlier := r.MembershipChangeOf(id); earlier != nil && !earlier.Ended {
 			move.Members, move.Disks = slices.Clone(earlier.Members), slices.Clone(earlier.Disks)
@@ -263,7 +263,7 @@ func (b stepBase) recordMembershipChange(ctx context.Context, id regions.Replica
 
 // clearMembershipChange removes a replica's entry, and applies also in the same write.
 func (b stepBase) clearMembershipChange(ctx context.Context, id regions.ReplicaID, also func(*regions.StateConfigMap)) error {
-	err := b.run.Records.Update(ctx, id.Cluster, func(r *regions.StateConfigMap) error {
+	err := b.run.State.Update(ctx, id.Cluster, func(r *regions.StateConfigMap) error {
 		r.FinishMembershipChange(id)
 		also(r)
 		return nil

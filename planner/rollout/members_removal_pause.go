@@ -45,7 +45,7 @@ func (b stepBase) stopIfPaused(seen clusterSnapshot) error {
 		return removalPausedError{by, "no further replica is replaced while paused; " + toContinue}
 	}
 	restore := "restore the replica count in the topology file"
-	if len(b.run.plan.Leavers) > 0 {
+	if len(b.run.plan.RemovedClusters) > 0 {
 		restore = "restore the removed cluster and the replica counts in the topology file"
 	}
 	return removalPausedError{by, toContinue + ". To cancel the removal instead: (1) " + restore + "; (2) run `quorate apply` from any " +

@@ -60,10 +60,10 @@ type FieldTakeover struct {
 
 // Destroyer permanently deletes the objects that run the database or hold its data.
 type Destroyer interface {
-	// End deletes a StatefulSet with UID and resourceVersion preconditions. Its pods terminate with their own grace period.
-	End(ctx context.Context, cluster string, sts regions.StatefulSetState) error
-	// EraseClaim deletes a PVC. It succeeds if the PVC is already gone.
-	EraseClaim(ctx context.Context, cluster, name string) error
+	// DeleteStatefulSet deletes a StatefulSet with UID and resourceVersion preconditions. Its pods terminate with their own grace period.
+	DeleteStatefulSet(ctx context.Context, cluster string, sts regions.StatefulSetState) error
+	// DeleteDataPVC deletes a PVC. It succeeds if the PVC is already gone.
+	DeleteDataPVC(ctx context.Context, cluster, name string) error
 }
 
 // StatefulSets creates StatefulSets, and writes their replica count and partition.
@@ -112,9 +112,9 @@ type Leases interface {
 
 // EvictionBlocker keeps other clients, such as a node drain, from evicting replicas.
 type EvictionBlocker interface {
-	// Hold blocks evictions in a cluster until Release, or for at most two minutes. It returns the replicas whose eviction was already
+	// Block blocks evictions in a cluster until Release, or for at most two minutes. It returns the replicas whose eviction was already
 	// admitted but which are not terminating yet.
-	Hold(ctx context.Context, cluster string) ([]regions.ReplicaID, error)
+	Block(ctx context.Context, cluster string) ([]regions.ReplicaID, error)
 	Release(ctx context.Context, cluster string) error
 }
 
@@ -125,8 +125,8 @@ type DNSServers interface {
 	// LookupByViewer returns the addresses by viewer, which differ with load balancers. A viewer is the cluster of an in-cluster DNS
 	// server, or "" for the servers that all clusters share. It fails like Lookup, but compares only servers with the same viewer.
 	LookupByViewer(ctx context.Context, name string) (map[string][]string, error)
-	// Answers returns an error unless every ready pod of the cluster's DNS server serves the DNS zone and has read every cluster.
-	Answers(ctx context.Context, cluster string) error
+	// CheckServers returns an error unless every ready pod of the cluster's DNS server serves the DNS zone and has read every cluster.
+	CheckServers(ctx context.Context, cluster string) error
 }
 
 // DNSCredentialIssuer issues the tokens with which in-cluster DNS servers watch the other clusters.
@@ -140,8 +140,8 @@ type DNSCredentialIssuer interface {
 type CertificateIssuer interface {
 	// Issue issues new certificates to the replicas of a cluster.
 	Issue(ctx context.Context, cluster string, generation int) error
-	// Shown reports whether a replica presents the cluster's current certificate to its clients.
-	Shown(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error)
+	// PresentsCertificate reports whether a replica presents the cluster's current certificate to its clients.
+	PresentsCertificate(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error)
 }
 
 // Journal makes entries durable before it returns.
@@ -151,46 +151,46 @@ type Journal interface {
 
 // Ports holds all of the engine's external dependencies. Every port is required.
 type Ports struct {
-	Observer     Observer
-	Objects      ObjectWriter
-	StatefulSets StatefulSets
-	Strategies   UpdateStrategySwitcher
-	Pods         Pods
-	Records      StateConfigMaps
-	Leases       Leases
-	Evictions    EvictionBlocker
-	Fence        Fence
-	Authority    DNSServers
-	NewNames     DNSNameChecker
-	Credentials  DNSCredentialIssuer
-	Certificates CertificateIssuer
-	Files        MountedCertificateChecker
-	HandingOn    CertificateDistributor
-	Own          UserCertificateReader
-	Faults       FaultInjector
-	Removal      Destroyer
-	MemberLists  MemberLists
-	Volumes      VolumeRetainer
-	Resizing     VolumeExpander
-	Disposal     VolumeDiscarder
-	Retention    RetainedPVManager
-	Deletions    DeletionObserver
-	Withdrawal   ClusterCleaner
-	Workspaces   Workspaces
-	Attacher     VolumeAttacher
-	Services     LoadBalancerWriter
-	Hairpin      HairpinChecker
-	Secrets      GeneratedSecrets
-	Images       ImageRunner
-	Planner      Replanner
-	ConfigMaps   ConfigMapReader
-	Proxies      ProxyReader
-	Imports      Importer
-	Accounts     AccountStore
-	Webhooks     WebhookInstaller
-	Lender       LockLender
-	Journal      Journal
-	Now          func() time.Time
+	Observer            Observer
+	Objects             ObjectWriter
+	StatefulSets        StatefulSets
+	Strategies          UpdateStrategySwitcher
+	Pods                Pods
+	State               StateConfigMaps
+	Leases              Leases
+	Evictions           EvictionBlocker
+	Fence               Fence
+	DNS                 DNSServers
+	DNSNames            DNSNameChecker
+	Credentials         DNSCredentialIssuer
+	Certificates        CertificateIssuer
+	MountedCertificates MountedCertificateChecker
+	Distributor         CertificateDistributor
+	UserCertificates    UserCertificateReader
+	Faults              FaultInjector
+	Destroyer           Destroyer
+	MemberLists         MemberLists
+	Volumes             VolumeRetainer
+	Expander            VolumeExpander
+	Discarder           VolumeDiscarder
+	Retention           RetainedPVManager
+	Deletions           DeletionObserver
+	Cleaner             ClusterCleaner
+	Workspaces          Workspaces
+	Attacher            VolumeAttacher
+	Services            LoadBalancerWriter
+	Hairpin             HairpinChecker
+	Secrets             GeneratedSecrets
+	Images              ImageRunner
+	Planner             Replanner
+	ConfigMaps          ConfigMapReader
+	Proxies             ProxyReader
+	Imports             Importer
+	Accounts            AccountStore
+	Webhooks            WebhookInstaller
+	Lender              LockLender
+	Journal             Journal
+	Now                 func() time.Time
 	// Clock drives the run's waits, and must agree with Now. If nil, the system clock is used.
 	Clock *clock.Clock
 	// Emit receives every event of the run, in order; it must not block for long.

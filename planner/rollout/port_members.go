@@ -18,11 +18,11 @@ type MemberLists interface {
 type VolumeRetainer interface {
 	// Retain sets the PV's reclaim policy to Retain, annotates it for the later calls, and reads it back. It succeeds if there is no PV.
 	Retain(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error
-	// GiveUp deletes the PVC with a UID precondition. It succeeds if the PVC is already terminating or gone.
-	GiveUp(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error
-	// Keep points the PV's claimRef at the retained PVC name in one write, and then creates that PVC. The original PVC must be gone. It
-	// succeeds if there is no PV.
-	Keep(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error
+	// DeletePVC deletes the PVC with a UID precondition. It succeeds if the PVC is already terminating or gone.
+	DeletePVC(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error
+	// BindRetainedPVC points the PV's claimRef at the retained PVC name in one write, and then creates that PVC. The original PVC must be
+	// gone. It succeeds if there is no PV.
+	BindRetainedPVC(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error
 }
 
 // RetainedPVManager finds retained PVs, and undoes VolumeRetainer.Retain.

@@ -9,7 +9,7 @@ import (
 
 // Workspace is a helper pod with the database's tools, and the staging PVC onto which it restores one replica's data.
 type Workspace struct {
-	// Staged is the staging volume. Its Claim is the PVC name that it gets later, and RetainedPVCName is the name of the staging PVC.
+	// Staged is the staging volume. Its PVC is the PVC name that it gets later, and RetainedPVCName is the name of the staging PVC.
 	Staged regions.RetainedVolumeRef
 	// Source is a retained PVC that the pod also mounts, read-only. It is empty if the data comes from elsewhere.
 	Source string
@@ -65,7 +65,7 @@ type Workspaces interface {
 
 // VolumeAttacher gives a staged or retained volume the PVC name of its replica.
 type VolumeAttacher interface {
-	// Attach binds the PV disk.Volume to a PVC named disk.Claim, with the PV's original reclaim policy. It may be repeated, and returns
+	// Attach binds the PV disk.Volume to a PVC named disk.PVC, with the PV's original reclaim policy. It may be repeated, and returns
 	// ErrConflict until the PVC is bound. The PV is never deletable or available to other PVCs in between. A PV that was neither staged
 	// nor retained for this PVC name is an error.
 	Attach(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error

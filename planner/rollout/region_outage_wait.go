@@ -17,20 +17,20 @@ const (
 // stopWaitingForUnreachableCluster ends a wait for an unreachable cluster once a new plan would make progress in the others. If the user
 // has to start that plan (RunConfig.ByHand), the wait continues and its messages say so.
 func (w waiter) stopWaitingForUnreachableCluster(ctx context.Context, until waitSpec) error {
-	if w.run.GoesOn == nil {
+	if w.run.CanContinueWithout == nil {
 		return nil
 	}
 	timeout := outageCheckInterval
-	if w.run.ByHand {
+	if w.run.IsContinuedManually {
 		timeout = outageAdviceDelay
 	}
 	cluster, err := w.run.watchCache.outages.findLongOutage(until.clusters, w.run.Now(), timeout)
 	if err == nil {
 		return nil
 	}
-	canContinue := w.run.GoesOn(ctx, cluster)
+	canContinue := w.run.CanContinueWithout(ctx, cluster)
 	w.run.watchCache.outages.setSkippable(cluster, canContinue)
-	if !canContinue || w.run.ByHand {
+	if !canContinue || w.run.IsContinuedManually {
 		return nil
 	}
 	return fmt.Errorf("stopped waiting for cluster %s, which has been unreachable for more than %s. You can re-run the command now, to "+
@@ -43,12 +43,12 @@ func (w waiter) addOutageAdvice(e *Event, until waitSpec, began time.Time) {
 	if !unreachable {
 		return
 	}
-	e.Until, e.Without = began.Add(until.timeout).UTC(), canContinue
+	e.Until, e.CanContinueWithout = began.Add(until.timeout).UTC(), canContinue
 	end := e.Until.Format(time.TimeOnly) + " UTC"
 	switch {
 	case canContinue:
 		e.Message += ", until " + end + ". To continue without this cluster now, interrupt the run and re-run the command"
-	case w.run.GoesOn != nil && !w.run.ByHand:
+	case w.run.CanContinueWithout != nil && !w.run.IsContinuedManually:
 		e.Message += ", until " + end + " at the latest. The run continues without this cluster as soon as that is safe"
 	default:
 		e.Message += ", until " + end + ". If the cluster is still unreachable then, the run stops; re-run the command to continue"

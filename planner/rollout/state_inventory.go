@@ -24,7 +24,7 @@ func (a applyStep) recordInventory(ctx context.Context) error {
 	}
 	declared, _ := a.run.Topology.ClusterByName(a.step.Cluster)
 	desired := a.run.Desired[a.step.Cluster]
-	err = a.run.Records.Update(ctx, a.step.Cluster, func(r *regions.StateConfigMap) error {
+	err = a.run.State.Update(ctx, a.step.Cluster, func(r *regions.StateConfigMap) error {
 		r.Inventory = mergeInventory(planner.OwnedObjects(r.Inventory, declared.Namespace, desired), desired)
 		r.Database.Slots, r.Database.Zone = a.run.Slots, a.run.Topology.Spec.DNS.Zone
 		r.NonVoting, r.StaleConfig = regions.NonVotingPoolsOf(a.run.Topology), r.StaleConfig.StillRunning(v.states[a.step.Cluster])
@@ -46,7 +46,7 @@ func (a applyStep) recordInventory(ctx context.Context) error {
 			r.ForgetCluster(name)
 		}
 		r.ReplicaIDs = regions.UpdatedReplicaIDs(a.run.Topology, r.ReplicaIDs, v.sortedStates())
-		if a.run.Topology.Spec.ScaleInProtection == "" && a.run.By.TakesBack == "" { // an explicit value has its own step
+		if a.run.Topology.Spec.ScaleInProtection == "" && a.run.By.Reverts == "" { // an explicit value has its own step
 			r.ScaleIn = r.ScaleIn.WithProtection()
 		}
 		a.run.syncOwner(r, v)
@@ -80,7 +80,7 @@ func (x *planExecution) recordNewClusters(ctx context.Context) error {
 		if err := x.Journal.Append(journal.Entry{Event: journal.StepIntended, Step: "new", Detail: detail}); err != nil {
 			return err
 		}
-		err := x.Records.Update(ctx, state.Cluster, func(r *regions.StateConfigMap) error {
+		err := x.State.Update(ctx, state.Cluster, func(r *regions.StateConfigMap) error {
 			r.Inventory = mergeInventory(r.Inventory, x.Desired[state.Cluster])
 			return nil
 		})
@@ -102,7 +102,7 @@ func recordClusterUIDs(r *regions.StateConfigMap, v clusterSnapshot) error {
 		r.Clusters = map[string]string{}
 	}
 	states := v.sortedStates()
-	withRebuilds := slices.DeleteFunc(slices.Clone(states), func(s regions.ClusterState) bool { return len(s.Record.Rebuilt) == 0 })
+	withRebuilds := slices.DeleteFunc(slices.Clone(states), func(s regions.ClusterState) bool { return len(s.Stored.Rebuilt) == 0 })
 	for cluster, state := range v.states {
 		rebuilt := regions.LatestClusterRebuild(cluster, withRebuilds)
 		if pinned := r.Clusters[cluster]; pinned != "" && pinned != state.UID && !rebuilt.ReplacesUID(pinned, state.UID) &&

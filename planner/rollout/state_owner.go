@@ -12,7 +12,7 @@ import (
 )
 
 func (x *planExecution) ownershipOf(v clusterSnapshot) ownership.Clusters {
-	return ownership.Clusters{Topology: x.Topology, ExcludedRegions: x.plan.Without, States: v.sortedStates()}
+	return ownership.Clusters{Topology: x.Topology, ExcludedRegions: x.plan.ExcludedRegions, States: v.sortedStates()}
 }
 
 // checkOwnerUnderLock also covers a first installation, because two Terraform states may both have found the clusters empty.
@@ -52,9 +52,9 @@ func (x *planExecution) recordOwner(ctx context.Context) error {
 		return fmt.Errorf("cannot read the owner of the deployment: %w", err)
 	}
 	for _, state := range lists.Filter(v.sortedStates(), func(s regions.ClusterState) bool {
-		return s.Record.Exists && ownership.RecordedID(s.Record) != x.Owner.ID
+		return s.Stored.Exists && ownership.RecordedID(s.Stored) != x.Owner.ID
 	}) {
-		err := x.Records.Update(ctx, state.Cluster, func(r *regions.StateConfigMap) error { x.syncOwner(r, v); return nil })
+		err := x.State.Update(ctx, state.Cluster, func(r *regions.StateConfigMap) error { x.syncOwner(r, v); return nil })
 		if err != nil {
 			return fmt.Errorf("cannot record the owner ID in the state ConfigMap in %s: %w", state.Cluster, err)
 		}
@@ -75,7 +75,7 @@ func (x *planExecution) syncOwner(r *regions.StateConfigMap, v clusterSnapshot) 
 
 // onlyRecordsOwner reports whether the run is a claim, which must not mark an unfinished installation as complete.
 func (x *planExecution) onlyRecordsOwner() bool {
-	return x.Owner != nil && !x.plan.HasStep(func(t planner.Traits) bool { return !t.First && !t.AsTheyWere })
+	return x.Owner != nil && !x.plan.HasStep(func(t planner.Traits) bool { return !t.First && !t.KeepsTemplate })
 }
 
 type recordOwnerStep struct{ stepBase }

@@ -68,7 +68,7 @@ func (x *planExecution) setUnverifiedEverywhere(ctx context.Context, step, detai
 	group.SetLimit(maxParallelWrites)
 	for _, cluster := range x.activeClusters() {
 		group.Go(func() error {
-			err := x.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+			err := x.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 				if needsUpdate(&r.Database) {
 					r.Database.Unverified = run
 				}

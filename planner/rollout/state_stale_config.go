@@ -25,7 +25,7 @@ func (a applyStep) trackStaleConfig(ctx context.Context, write func() error) err
 func (a applyStep) recordStaleConfig(ctx context.Context) error {
 	seen, err := a.run.observeAll(ctx, []string{a.step.Cluster})
 	if err == nil {
-		err = a.run.Records.Update(ctx, a.step.Cluster, func(r *regions.StateConfigMap) error {
+		err = a.run.State.Update(ctx, a.step.Cluster, func(r *regions.StateConfigMap) error {
 			for _, pod := range seen.states[a.step.Cluster].AllPods() {
 				r.StaleConfig = r.StaleConfig.With(pod, a.step.Payload.ChangedConfig[pod.ID.Pool])
 			}

@@ -79,10 +79,10 @@ func (x *planExecution) currentHealth(v clusterSnapshot) *Health {
 	departures := x.expectedDown.removalProgress()
 	h := buildHealth(v, x.Topology, x.plan, departures)
 	if rules := x.rebalancedRules.Load(); rules != nil {
-		h.Exposure = planner.DisplayedFaultTolerance(*rules, x.Topology, v.reachableStates(), departures)
+		h.FaultTolerance = planner.DisplayedFaultTolerance(*rules, x.Topology, v.reachableStates(), departures)
 	}
-	h.HealthCheckFailed = x.health.hasFailedCheck() && h.Exposure.HasQuorum() // without a quorum, there is nothing to overstate
-	h.Unsure = h.HealthCheckFailed || toleratesAnyFailure(h.Exposure) && x.replication.isUnconfirmed(v) ||
+	h.HealthCheckFailed = x.health.hasFailedCheck() && h.FaultTolerance.HasQuorum() // without a quorum, there is nothing to overstate
+	h.IsUnknown = h.HealthCheckFailed || toleratesAnyFailure(h.FaultTolerance) && x.replication.isUnconfirmed(v) ||
 		hasUnconfirmedRemoval(v, x.plan, departures)
 	return h
 }
@@ -92,7 +92,7 @@ func (x *planExecution) replicationRules() []regions.ReplicationRule {
 	if rules := x.rebalancedRules.Load(); rules != nil {
 		return regions.DistinctRules(*rules)
 	}
-	return x.plan.Promise.Replication
+	return x.plan.Goal.Replication
 }
 
 // hasUnconfirmedRemoval reports whether the pod of a replica that is being removed has stopped before the database confirmed the removal.
@@ -100,7 +100,7 @@ func (x *planExecution) replicationRules() []regions.ReplicationRule {
 func hasUnconfirmedRemoval(v clusterSnapshot, plan *planner.Plan, departures regions.DepartingReplicas) bool {
 	for id, gone := range departures {
 		pod := planner.FindPod(v.states[id.Cluster], id)
-		if !gone && pod != nil && !pod.Running() && plan.Promise.Now.Slack == plan.Promise.AtRest.Slack {
+		if !gone && pod != nil && !pod.Running() && plan.Goal.Now.QuorumMargin == plan.Goal.SteadyState.QuorumMargin {
 			return true
 		}
 	}
@@ -122,7 +122,7 @@ func InitialHealth(in planner.Input, plan *planner.Plan) *Health {
 }
 
 func buildHealth(v clusterSnapshot, t *regions.Topology, plan *planner.Plan, departures regions.DepartingReplicas) *Health {
-	h := &Health{Silent: unavailableClusters(plan, v), Exposure: planner.DisplayedFaultTolerance(plan.Promise.Replication, t,
+	h := &Health{Unreachable: unavailableClusters(plan, v), FaultTolerance: planner.DisplayedFaultTolerance(plan.Goal.Replication, t,
 		v.reachableStates(), departures)}
 	for _, c := range t.OrderedClusters() {
 		region := t.RegionOf(c.Name)

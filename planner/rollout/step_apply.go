@@ -30,7 +30,7 @@ func (a applyStep) performStep(ctx context.Context) error {
 		return err
 	}
 	for _, object := range statefulSets {
-		if slices.Contains(a.step.Payload.Former, planner.RefOf(object)) {
+		if slices.Contains(a.step.Payload.PreviousObjects, planner.RefOf(object)) {
 			if err := a.createWithPreviousTemplate(ctx, object); err != nil {
 				return err
 			}
@@ -78,7 +78,7 @@ func (a applyStep) desiredObjects() (statefulSets, others []map[string]any) {
 
 func (a applyStep) applyObject(ctx context.Context, object map[string]any) error {
 	ref := planner.RefOf(object)
-	if slices.Contains(a.step.Payload.Anew, ref) {
+	if slices.Contains(a.step.Payload.Recreate, ref) {
 		if err := a.run.Objects.Delete(ctx, a.step.Cluster, ref); err != nil {
 			return fmt.Errorf("cannot delete %s in %s to recreate it: %w", ref, a.step.Cluster, err)
 		}
@@ -134,7 +134,7 @@ func (r pruneStep) performStep(ctx context.Context) error {
 	if err := r.waitForDeletion(ctx, r.step.Payload.Objects...); err != nil {
 		return err
 	}
-	return r.run.Records.Update(ctx, r.step.Cluster, func(record *regions.StateConfigMap) error {
+	return r.run.State.Update(ctx, r.step.Cluster, func(record *regions.StateConfigMap) error {
 		record.Inventory = slices.DeleteFunc(slices.Clone(record.Inventory), func(ref regions.ObjectRef) bool {
 			return slices.Contains(r.step.Payload.Objects, ref)
 		})

@@ -127,7 +127,7 @@ func (s promoteStep) performStep(ctx context.Context) error {
 			return s.journalIntent(ctx, s.step.Summary, seen)
 		}
 		for _, state := range seen.sortedStates() {
-			record := state.Record.Restore
+			record := state.Stored.Restore
 			if !isRecordOf(s.run.plan.Recovery, record) || record.Data == nil || from.Cluster != "" && from != record.Data.From {
 				return stalePlanError("the state ConfigMap in " + state.Cluster + " no longer records this recovery")
 			}
@@ -163,7 +163,7 @@ func (x *planExecution) finishesFirstRun(ctx context.Context) bool {
 		return false
 	}
 	earlier := lists.FlatMap(x.observeReachable(ctx, x.activeClusters()).sortedStates(), func(s regions.ClusterState) []regions.RunRecord {
-		runs, _ := s.Record.Runs.List() // an unreadable history has no runs
+		runs, _ := s.Stored.Runs.List() // an unreadable history has no runs
 		return lists.Filter(runs, func(r regions.RunRecord) bool { return r.ID != x.Run })
 	})
 	return len(earlier) > 0 && !slices.ContainsFunc(earlier, func(r regions.RunRecord) bool { return r.Outcome == regions.OutcomeDone })

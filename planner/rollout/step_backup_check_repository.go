@@ -65,7 +65,7 @@ func (c checkRepositoryStep) runCheck(ctx context.Context, check archive.Check) 
 	if err != nil {
 		return "", err
 	}
-	if recorded := seen.states[check.Cluster].Record.Database.ClusterID; archive.IsGenerationName(recorded) {
+	if recorded := seen.states[check.Cluster].Stored.Database.ClusterID; archive.IsGenerationName(recorded) {
 		check.Generation = recorded
 	}
 	spec, _ := c.run.Topology.ClusterByName(check.Cluster)

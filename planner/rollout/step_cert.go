@@ -68,9 +68,9 @@ func (c certificatesStep) performStep(ctx context.Context) error {
 func (c certificatesStep) writeCertificates(ctx context.Context, v clusterSnapshot) error {
 	switch cluster := c.step.Cluster; {
 	case c.step.Payload.Trust:
-		return c.run.HandingOn.Trust(ctx, cluster, certificates.StateAfterTrustUpdate(c.run.Topology, cluster, c.orderedStates(v)))
+		return c.run.Distributor.Trust(ctx, cluster, certificates.StateAfterTrustUpdate(c.run.Topology, cluster, c.orderedStates(v)))
 	case regions.DistributesCertificates(c.run.Topology):
-		return c.run.HandingOn.HandOn(ctx, cluster, certificates.StateAfterDistribution(c.run.Topology, cluster, c.orderedStates(v)))
+		return c.run.Distributor.Distribute(ctx, cluster, certificates.StateAfterDistribution(c.run.Topology, cluster, c.orderedStates(v)))
 	default:
 		return c.run.Certificates.Issue(ctx, cluster, c.step.Payload.Generation)
 	}
@@ -117,7 +117,7 @@ func (c certificatesStep) waitUntilPresented(ctx context.Context, trusted *strin
 				missing = append(missing, c.checkPresentedOrReload(ctx, id, *state.Certificates, reloaded)...)
 			}
 			for _, id := range c.unreadyTLSReplicas(state) { // an expired certificate may be why they are not ready
-				if presented, err := c.run.Certificates.Shown(ctx, id, *state.Certificates); err == nil && !presented {
+				if presented, err := c.run.Certificates.PresentsCertificate(ctx, id, *state.Certificates); err == nil && !presented {
 					missing = append(missing, c.checkPresentedOrReload(ctx, id, *state.Certificates, reloaded)...)
 				}
 			}
@@ -138,7 +138,7 @@ type reloadAttempt struct {
 func (c certificatesStep) checkPresentedOrReload(
 	ctx context.Context, id regions.ReplicaID, state regions.CertificatesState, reloaded map[regions.ReplicaID]reloadAttempt,
 ) []string {
-	presented, err := c.run.Certificates.Shown(ctx, id, state)
+	presented, err := c.run.Certificates.PresentsCertificate(ctx, id, state)
 	if err != nil {
 		return []string{fmt.Sprintf("pod %s to present its certificate (retrying after an error: %v)", id, err)}
 	}

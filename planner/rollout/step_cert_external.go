@@ -28,8 +28,8 @@ func (c certificatesStep) orderedStates(v clusterSnapshot) []regions.ClusterStat
 	var out []regions.ClusterState
 	for _, cluster := range c.run.activeClusters() {
 		state := v.states[cluster]
-		if state.Record.Trust.Unproven == c.run.Run {
-			state.Record.Trust.Unproven = ""
+		if state.Stored.Trust.Unproven == c.run.Run {
+			state.Stored.Trust.Unproven = ""
 		}
 		out = append(out, state)
 	}
@@ -73,7 +73,7 @@ func (c certificatesStep) describeUnissued(states []regions.ClusterState) []stri
 
 func (c certificatesStep) describePendingCertificate(s regions.ClusterState, file string) string {
 	name := regions.IssuedSecretName(c.run.Topology.Metadata.Name, file)
-	if why := s.Certificates.Brought.Issuing[file]; why != "" {
+	if why := s.Certificates.Provided.Issuing[file]; why != "" {
 		return fmt.Sprintf("certificate %s to be issued in %s (Certificate/%s: %s)", file, s.Cluster, name, texts.SafeValue(why))
 	}
 	return fmt.Sprintf("certificate %s to be issued in %s (see Certificate/%s)", file, s.Cluster, name)
@@ -83,11 +83,11 @@ func (c certificatesStep) describePendingCertificate(s regions.ClusterState, fil
 func (c certificatesStep) describeReissuing(states []regions.ClusterState) []string {
 	var out []string
 	for _, s := range states {
-		if s.Certificates == nil || s.Certificates.Brought == nil {
+		if s.Certificates == nil || s.Certificates.Provided == nil {
 			continue
 		}
-		for _, file := range slices.Sorted(maps.Keys(s.Certificates.Brought.Issuing)) {
-			if s.Certificates.Brought.Chains[file] != "" {
+		for _, file := range slices.Sorted(maps.Keys(s.Certificates.Provided.Issuing)) {
+			if s.Certificates.Provided.Chains[file] != "" {
 				out = append(out, c.describePendingCertificate(s, file))
 			}
 		}
@@ -158,7 +158,7 @@ func (c certificatesStep) reloadCABundle(ctx context.Context) error {
 				if done[id] == state.Certificates.Trusted {
 					continue
 				}
-				arrived, err := c.run.Files.Arrived(ctx, id, *state.Certificates)
+				arrived, err := c.run.MountedCertificates.HasCABundle(ctx, id, *state.Certificates)
 				if err == nil && arrived {
 					err = c.reloadCertificates(ctx, id)
 				}

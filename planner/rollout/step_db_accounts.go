@@ -56,7 +56,7 @@ func (s accountsStep) performStep(ctx context.Context) error {
 	}
 	apply := observed.UpdateTrust
 	if !s.step.Payload.Trust {
-		decision := observed.Decide(accounts.Rotation{Role: s.step.Payload.Role, Again: s.step.Payload.Asked})
+		decision := observed.Decide(accounts.Rotation{Role: s.step.Payload.Role, Again: s.step.Payload.IsRequested})
 		if err := s.checkDecision(decision.Summary); err != nil {
 			return err
 		}

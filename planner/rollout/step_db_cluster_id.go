@@ -29,7 +29,7 @@ func (r recordClusterIDStep) isAlreadyDone(ctx context.Context) (bool, string) {
 		return false, ""
 	}
 	for _, state := range v.sortedStates() {
-		if state.Record.Database.ClusterID != id {
+		if state.Stored.Database.ClusterID != id {
 			return false, ""
 		}
 	}

@@ -23,7 +23,7 @@ type configurationStep struct{ stepBase }
 // requiresConfiguration wraps an action's constructor so that it returns nil if the profile has no configuration commands.
 func requiresConfiguration(action func(configurationStep) stepAction) func(stepBase) stepAction {
 	return func(b stepBase) stepAction {
-		restartsServer := b.step.Disruptive() && b.step.Traits().News == regions.ChangeConfiguration
+		restartsServer := b.step.Disruptive() && b.step.Traits().HistoryChange == regions.ChangeConfiguration
 		if c := b.run.Profile.Configuration; c == nil || restartsServer && c.Restart == nil {
 			return nil
 		}

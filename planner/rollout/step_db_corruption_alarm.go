@@ -60,7 +60,7 @@ func (s disarmCorruptionStep) verifyStep(ctx context.Context) error {
 
 // failIfCorrupt fails if a current member has a corruption alarm. A new plan has the recovery steps.
 func (b stepBase) failIfCorrupt(members regions.DatabaseMembers) error {
-	at := slices.IndexFunc(members, func(m regions.DatabaseMember) bool { return m.Corrupt && !m.Gone })
+	at := slices.IndexFunc(members, func(m regions.DatabaseMember) bool { return m.Corrupt && !m.Removed })
 	if at < 0 {
 		return nil
 	}

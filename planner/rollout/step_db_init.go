@@ -78,7 +78,7 @@ func (i initDatabaseStep) describeNotRunning(ctx context.Context, v clusterSnaps
 }
 
 func (i initDatabaseStep) refuseSecondDatabase(state regions.ClusterState) error {
-	record := state.Record.Database
+	record := state.Stored.Database
 	if record.ClusterID != "" {
 		return fmt.Errorf("refusing to initialise a second database: the state ConfigMap in %s already records database cluster ID %s",
 			state.Cluster, record.ClusterID)

@@ -36,7 +36,7 @@ func (p waitForRebalanceStep) performStep(ctx context.Context) error {
 			p.emitNote(err.Error() + ". The region is restored, but the database does not tolerate the loss of a region until " +
 				"rebalancing finishes. `quorate status` shows the progress")
 			unplaced := regions.RangePlacement{Left: s.fewestLeft, Unknown: s.fewestLeft == math.MaxInt}
-			rule := regions.ReplicationRule{Of: unplaced.String(), Voters: p.run.Topology.Spec.Survive.Voters, Placing: &unplaced}
+			rule := regions.ReplicationRule{Of: unplaced.String(), Voters: p.run.Topology.Spec.Survive.Voters, Placement: &unplaced}
 			p.run.rebalancedRules.Store(new(append(slices.Clone(p.step.Payload.Rules), rule)))
 			return nil
 		case err != nil && ctx.Err() == nil && !p.run.isStopRequested(ctx):

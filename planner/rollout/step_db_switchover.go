@@ -24,7 +24,7 @@ func newSwitchoverAction(b stepBase) stepAction {
 }
 
 func (s switchoverStep) performStep(ctx context.Context) error {
-	if s.step.Payload.Asked {
+	if s.step.Payload.IsRequested {
 		_, err := s.moveLeader(ctx, [][]regions.ReplicaID{s.step.Payload.Targets})
 		return err
 	}
@@ -67,7 +67,7 @@ func (s switchoverStep) moveLeader(ctx context.Context, candidates [][]regions.R
 			return false
 		}
 		selectLeader := s.databaseClient().client().SelectLeader
-		if s.step.Payload.Asked {
+		if s.step.Payload.IsRequested {
 			selectLeader = s.databaseClient().client().SelectSuccessor
 		}
 		choice = selectLeader(ctx, s.run.Profile, seen.sortedStates(), candidates)
@@ -83,7 +83,7 @@ func (s switchoverStep) moveLeader(ctx context.Context, candidates [][]regions.R
 		return choice, nil
 	case pause != "":
 		return choice, errors.New(pause)
-	case s.step.Payload.Asked && s.run.isStopRequested(ctx): // the selection is slow if a replica hangs
+	case s.step.Payload.IsRequested && s.run.isStopRequested(ctx): // the selection is slow if a replica hangs
 		return choice, cmp.Or(context.Cause(ctx), ErrStopped)
 	}
 	return choice, s.transferAndVerify(ctx, seen, choice)
@@ -213,7 +213,7 @@ func (s recordLeaderRegionsStep) performStep(ctx context.Context) error {
 		return err
 	}
 	for _, cluster := range s.run.activeClusters() {
-		err := s.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		err := s.run.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			r.LeaderRegions = preferred
 			return nil
 		})

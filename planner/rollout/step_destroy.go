@@ -42,7 +42,8 @@ const hintIfDestroyDenied = hintIfDeleteDenied + ". To redeploy the database ins
 // deleteOrphanedPods deletes the target pods that have no owner, which nothing else would terminate.
 func (s deleteStatefulSetsStep) deleteOrphanedPods(ctx context.Context, seen clusterSnapshot) error {
 	for _, pod := range seen.states[s.step.Cluster].AllPods() {
-		if pod.Loose == nil || pod.Loose.Owner != "" || !seen.replica(pod.ID).IsLive() || !slices.Contains(s.step.Payload.Targets, pod.ID) {
+		if pod.Orphaned == nil || pod.Orphaned.Owner != "" || !seen.replica(pod.ID).IsLive() ||
+			!slices.Contains(s.step.Payload.Targets, pod.ID) {
 			continue
 		}
 		if err := s.journalIntent(ctx, "delete Pod/"+pod.ID.Pod(), seen); err != nil {
@@ -67,7 +68,7 @@ func (s deleteStatefulSetsStep) deleteStatefulSet(ctx context.Context, seen clus
 	if err := s.journalIntent(ctx, "delete StatefulSet/"+sts.Name, seen); err != nil {
 		return err
 	}
-	if err := s.run.Removal.End(ctx, s.step.Cluster, sts); err != nil {
+	if err := s.run.Destroyer.DeleteStatefulSet(ctx, s.step.Cluster, sts); err != nil {
 		return fmt.Errorf("cannot delete StatefulSet %s in %s: %w", sts.Name, s.step.Cluster, err)
 	}
 	return s.journalWrite("StatefulSet/"+sts.Name, "")
@@ -89,7 +90,7 @@ func (s deleteStatefulSetsStep) verifyStep(ctx context.Context) error {
 					missing = append(missing, "pod "+pod.ID.String()+" to terminate")
 				}
 			}
-			for _, name := range v.states[s.step.Cluster].Ending {
+			for _, name := range v.states[s.step.Cluster].Terminating {
 				missing = append(missing, fmt.Sprintf("StatefulSet %s/%s to be deleted (blocked by a finalizer)", s.step.Cluster, name))
 			}
 			return missing, s.checkNotRecreated(v)
@@ -146,7 +147,7 @@ func (e deleteDataStep) deleteVolumes(ctx context.Context, pvcs []regions.Object
 		return err
 	}
 	for _, ref := range pvcs {
-		if err := e.run.Removal.EraseClaim(ctx, e.step.Cluster, ref.Name); err != nil {
+		if err := e.run.Destroyer.DeleteDataPVC(ctx, e.step.Cluster, ref.Name); err != nil {
 			return fmt.Errorf("cannot delete %s in %s: %w", ref, e.step.Cluster, err)
 		}
 		if err := e.journalWrite(ref.String(), ""); err != nil {
@@ -179,7 +180,7 @@ func (e deleteDataStep) deleteObject(ctx context.Context, ref regions.ObjectRef)
 
 // deleteIssuedSecret deletes a Secret that cert-manager populated, or reports why it remains.
 func (e deleteDataStep) deleteIssuedSecret(ctx context.Context, ref regions.ObjectRef) error {
-	why, err := e.run.HandingOn.EraseIssued(ctx, e.step.Cluster, ref.Name)
+	why, err := e.run.Distributor.EraseIssued(ctx, e.step.Cluster, ref.Name)
 	if err != nil {
 		return fmt.Errorf("cannot delete %s in %s: %w", ref, e.step.Cluster, err)
 	}

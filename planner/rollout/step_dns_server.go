@@ -49,7 +49,7 @@ func (c dnsCredentialsStep) credentialsToIssue(v clusterSnapshot) planner.DNSCre
 
 // describeMissingPermission returns a wait message if quorate may not read the cluster's credentials.
 func (c dnsCredentialsStep) describeMissingPermission(v clusterSnapshot) []string {
-	if slices.Contains(v.states[c.step.Cluster].NotLooked, regions.UnreadDNSCredentials) {
+	if slices.Contains(v.states[c.step.Cluster].Forbidden, regions.UnreadDNSCredentials) {
 		return []string{"permission to read " + c.secretName() + " in " + c.step.Cluster}
 	}
 	return nil
@@ -152,11 +152,11 @@ func (a waitForDNSServerStep) describeNotReady(ctx context.Context) (missing []s
 	if unread, isUnread := errors.AsType[readError](err); isUnread {
 		return unread.missing, problem
 	}
-	server := cmp.Or(v.states[a.step.Cluster].Authority, &regions.DNSServerState{})
+	server := cmp.Or(v.states[a.step.Cluster].DNSServer, &regions.DNSServerState{})
 	if reason := server.Problem.AppendTo(server.NotReadyReason()); reason != "" {
 		return []string{fmt.Sprintf("the DNS server in %s to become ready (%s)", a.step.Cluster, reason)}, server.Problem
 	}
-	if err := a.run.Authority.Answers(ctx, a.step.Cluster); err != nil {
+	if err := a.run.DNS.CheckServers(ctx, a.step.Cluster); err != nil {
 		missing = []string{fmt.Sprintf("the DNS server in %s to serve the DNS zone (retrying after an error: %v)", a.step.Cluster, err)}
 	}
 	return missing, problem

@@ -24,8 +24,8 @@ type FaultInjector interface {
 	Cut(ctx context.Context, cluster string, fault planner.Fault, blockedCIDRs []string) error
 	// Renew postpones the expiry of the fault.
 	Renew(ctx context.Context, cluster string) error
-	// End reverts the fault. It succeeds if the fault is already over.
-	End(ctx context.Context, cluster string) error
+	// Revert reverts the fault. It succeeds if the fault is already over.
+	Revert(ctx context.Context, cluster string) error
 }
 
 // faultRenewInterval is a third of the time after which a fault expires.
@@ -93,7 +93,7 @@ func (x *planExecution) revertFaults(ctx context.Context) []string {
 	if len(clusters) == 0 {
 		return nil
 	}
-	failed := x.forEachCluster(ctx, clusters, "revert the injected failure", x.Faults.End)
+	failed := x.forEachCluster(ctx, clusters, "revert the injected failure", x.Faults.Revert)
 	x.activeFaults.mu.Lock()
 	defer x.activeFaults.mu.Unlock()
 	x.activeFaults.clusters = failed

@@ -223,8 +223,8 @@ func (s verifyFullRestartStep) describeBlocker(ctx context.Context, state region
 // verifySameVolumes compares UIDs and PVs, because the StatefulSet controller recreates a deleted PVC under the same name.
 func (s verifyFullRestartStep) verifySameVolumes(v clusterSnapshot, id regions.ReplicaID) error {
 	before := s.run.fullRestart.clusters.states[id.Cluster]
-	for _, old := range before.Claims {
-		if regions.IsPVCOfReplica(before, old, id) && !slices.ContainsFunc(v.states[id.Cluster].Claims, func(c regions.PVCState) bool {
+	for _, old := range before.PVCs {
+		if regions.IsPVCOfReplica(before, old, id) && !slices.ContainsFunc(v.states[id.Cluster].PVCs, func(c regions.PVCState) bool {
 			return c.Name == old.Name && c.UID == old.UID && c.Volume == old.Volume && !c.Terminating && !c.IsLost()
 		}) {
 			return newNotRecoveredError(fmt.Sprintf("%s has lost its volume: PVC %s is no longer bound to PV %s", id,

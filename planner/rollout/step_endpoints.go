@@ -70,7 +70,7 @@ func (b stepBase) waitUntilProxiesTrust(ctx context.Context, trusted string) err
 		return nil
 	}
 	seen, err := b.waitForRead(ctx, []string{b.step.Cluster})
-	if err != nil || seen.states[b.step.Cluster].Record.Trust.Trusted == trusted {
+	if err != nil || seen.states[b.step.Cluster].Stored.Trust.Trusted == trusted {
 		return err
 	}
 	return b.waitForProxies(ctx, false, func(_ context.Context, r endpoints.Report) (string, error) {

@@ -173,9 +173,9 @@ func (s switchDNSTargetStep) requireDNSServersUpdated(_ context.Context, seen cl
 		if s.run.Topology.InClusterDNSServer() == nil || regions.IsClusterBeingRemoved(s.run.Topology, state.Cluster) {
 			continue
 		}
-		if reason := state.Authority.NotReadyReason(); reason != "" {
-			if state.Authority != nil {
-				reason = state.Authority.Problem.AppendTo(reason)
+		if reason := state.DNSServer.NotReadyReason(); reason != "" {
+			if state.DNSServer != nil {
+				reason = state.DNSServer.Problem.AppendTo(reason)
 			}
 			return pendingError(fmt.Sprintf("the DNS server in %s to become ready (%s)", state.Cluster, reason))
 		}
@@ -236,7 +236,7 @@ func (s switchDNSTargetStep) revertTarget(ctx context.Context, cause error) erro
 // clearRequired records that the flat network works. From then on, a missing Service is no longer published without a switch.
 func (s switchDNSTargetStep) clearRequired(ctx context.Context) error {
 	for _, cluster := range s.run.activeClusters() {
-		if state, err := s.run.observeCluster(ctx, cluster); err == nil && !state.Record.LoadBalancers.IsRequired() {
+		if state, err := s.run.observeCluster(ctx, cluster); err == nil && !state.Stored.LoadBalancers.IsRequired() {
 			continue
 		}
 		err := s.updateRecord(ctx, cluster, func(*regions.LoadBalancerRecord) *regions.LoadBalancerRecord {
@@ -293,7 +293,7 @@ func (d deleteLoadBalancersStep) verifyStep(ctx context.Context) error {
 	// The record outlives a destroy, so that an apply creates the Services even if it cannot read every cluster.
 	stillUsed := d.run.Topology.UsesLoadBalancers() && slices.Contains(d.run.activeClusters(), d.step.Cluster) &&
 		!regions.IsClusterBeingRemoved(d.run.Topology, d.step.Cluster)
-	if stillUsed || len(state.LoadBalancers) > 0 || state.Record.LoadBalancers == nil {
+	if stillUsed || len(state.LoadBalancers) > 0 || state.Stored.LoadBalancers == nil {
 		return nil
 	}
 	return d.updateRecord(ctx, d.step.Cluster, func(*regions.LoadBalancerRecord) *regions.LoadBalancerRecord { return nil })

@@ -107,7 +107,7 @@ func (l loadBalancerClient) updateRecord(ctx context.Context, cluster string,
 	if err := l.journalIntent(ctx, "record the network mode in "+cluster, clusterSnapshot{}); err != nil {
 		return err
 	}
-	err := l.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+	err := l.run.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 		r.LoadBalancers = change(r.LoadBalancers)
 		return nil
 	})

@@ -64,7 +64,7 @@ func (a admitMemberStep) admitReplica(ctx context.Context, seen clusterSnapshot,
 		return nil
 	case a.keepsMember() && !replicas.HasQuorumWithout(id, members, seen.sortedStates()):
 		return pendingError("the other voters to form a quorum, so that " + id.String() + " can start with an empty volume")
-	case !a.keepsMember() && a.step.Payload.Replaces && len(recordedMembers(members, state.Record.MembershipChangeOf(id))) > 0:
+	case !a.keepsMember() && a.step.Payload.Replaces && len(recordedMembers(members, state.Stored.MembershipChangeOf(id))) > 0:
 		return oldMemberListedError(id)
 	case a.keepsMember(), m.Learner, !m.Started:
 		return a.writeJoiningState(ctx, seen, members, m.Generation)
@@ -97,7 +97,7 @@ func (a admitMemberStep) writeJoiningState(ctx context.Context, seen clusterSnap
 	id := a.targetReplica()
 	var listed []regions.ReplicaID
 	for _, m := range members {
-		if !m.Gone && m.Replica != (regions.ReplicaID{}) {
+		if !m.Removed && m.Replica != (regions.ReplicaID{}) {
 			listed = append(listed, m.Replica)
 		}
 	}

@@ -40,7 +40,7 @@ func (r cancelRemovalStep) performStep(ctx context.Context) error {
 
 // cancelMembershipChange clears the membership change of a replica that stays, and restores the reclaim policy of its PVs.
 func (r cancelRemovalStep) cancelMembershipChange(ctx context.Context, state regions.ClusterState, id regions.ReplicaID) error {
-	change := state.Record.MembershipChangeOf(id)
+	change := state.Stored.MembershipChangeOf(id)
 	if change == nil {
 		return r.clearMembershipChange(ctx, id, noStateChange)
 	}
@@ -102,7 +102,7 @@ func (r cancelRemovalStep) finishRetaining(ctx context.Context, state regions.Cl
 		return err
 	}
 	return needsReplaceError{fmt.Errorf("cannot cancel the replacement of %s, because PVC %s is already deleted. The PV is retained", id,
-		texts.SafeValue(disks[0].Claim)), id}
+		texts.SafeValue(disks[0].PVC)), id}
 }
 
 // membersToRecommission returns the members of a replica that the database is decommissioning.
@@ -110,7 +110,7 @@ func (r cancelRemovalStep) membersToRecommission(
 	ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers, id regions.ReplicaID,
 ) (regions.DatabaseMembers, error) {
 	state, reachable := seen.states[id.Cluster]
-	change := state.Record.MembershipChangeOf(id)
+	change := state.Stored.MembershipChangeOf(id)
 	if change == nil { // a forced removal writes nothing to the replica's cluster
 		own := replicas.DecommissioningMember(members, id)
 		if len(own) == 0 || !reachable {
@@ -128,5 +128,5 @@ func (r cancelRemovalStep) membersToRecommission(
 	if len(own) == 0 && exists && !unnamed && change.Kind != regions.MemberJoining {
 		return nil, stalePlanError(id.String() + " has already been removed from the database")
 	}
-	return slices.DeleteFunc(own, func(m regions.DatabaseMember) bool { return !m.Leaving }), nil
+	return slices.DeleteFunc(own, func(m regions.DatabaseMember) bool { return !m.Removing }), nil
 }

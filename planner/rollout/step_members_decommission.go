@@ -13,7 +13,7 @@ import (
 // database's checks: those have passed, and would fail whenever a remaining replica restarts.
 func (r removeMembersStep) runRemoveCommand(ctx context.Context, seen clusterSnapshot, members regions.DatabaseMembers) (string, error) {
 	hook, checks := *r.run.Profile.Members.RemoveCommand(), r.run.Profile.Members.Checks
-	if checks != nil && !slices.ContainsFunc(members, func(m regions.DatabaseMember) bool { return !m.Leaving }) {
+	if checks != nil && !slices.ContainsFunc(members, func(m regions.DatabaseMember) bool { return !m.Removing }) {
 		output, err := r.memberClient().runMemberCommand(ctx, seen, hook.WithArgument(checks.Skip), nil, members.IDs())
 		if err == nil || !checks.IsUnsupported(err.Error()) {
 			return output, err
@@ -47,7 +47,7 @@ func (r cancelRemovalStep) restartDrainedMembers(ctx context.Context, seen clust
 		return err
 	}
 	for _, m := range members.WithIDs(hook.ExtractAll(output)) {
-		if !m.Live || m.Holds > 0 || !slices.Contains(unready, m.Replica) {
+		if !m.Live || m.DataCopies > 0 || !slices.Contains(unready, m.Replica) {
 			continue
 		}
 		if err := r.restartPod(ctx, seen, m.Replica); err != nil {

@@ -108,7 +108,7 @@ func (b stepBase) drainOnce(ctx context.Context, seen clusterSnapshot, members r
 // requireNoUnnamedMember returns a pendingError if the replica's recorded member has lost its name before it was stopped. The drain
 // commands cannot address that member, but the removal would still find it by its ID.
 func requireNoUnnamedMember(state regions.ClusterState, members regions.DatabaseMembers, id regions.ReplicaID) error {
-	unnamed := replicas.Unidentified(recordedMembers(members, state.Record.MembershipChangeOf(id)))
+	unnamed := replicas.Unidentified(recordedMembers(members, state.Stored.MembershipChangeOf(id)))
 	if len(unnamed) == 0 || replicas.IsStoppedForRemoval(state, id) {
 		return nil
 	}
@@ -149,7 +149,7 @@ func (r cancelRemovalStep) cancelDrains(ctx context.Context, seen clusterSnapsho
 		return nil
 	}
 	for _, id := range r.step.Payload.Targets {
-		if change := seen.states[id.Cluster].Record.MembershipChangeOf(id); change == nil || change.Kind != regions.MemberLeaving {
+		if change := seen.states[id.Cluster].Stored.MembershipChangeOf(id); change == nil || change.Kind != regions.MemberLeaving {
 			continue
 		}
 		for _, member := range members.ForReplica(id) {

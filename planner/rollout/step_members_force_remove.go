@@ -27,7 +27,7 @@ func (e forceRemoveMembersStep) performStep(ctx context.Context) error {
 		if err := e.requireRemainingReplicas(ctx, seen, members); err != nil {
 			return err
 		}
-		removal.forcedIDs = planner.MembersToForceRemove(members, e.step.Payload.Leavers).IDs()
+		removal.forcedIDs = planner.MembersToForceRemove(members, e.step.Payload.RemovedClusters).IDs()
 		return e.journalIntent(ctx, e.step.Summary+": "+strings.Join(removal.forcedIDs, ", "), seen)
 	})
 	if err == nil {
@@ -72,7 +72,7 @@ func (e forceRemoveMembersStep) recommissionMembers(ctx context.Context, ids []s
 	if e.run.Profile.Members.CancelRemoval == nil {
 		return nil
 	}
-	detail := "recommission the members of " + strings.Join(e.step.Payload.Leavers, ", ")
+	detail := "recommission the members of " + strings.Join(e.step.Payload.RemovedClusters, ", ")
 	if err := e.journalIntent(ctx, detail, clusterSnapshot{}); err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (e forceRemoveMembersStep) recommissionMembers(ctx context.Context, ids []s
 			}
 			members, err := e.memberClient().listMembers(ctx, seen)
 			leaving := slices.DeleteFunc(members, func(m regions.DatabaseMember) bool {
-				return !m.Leaving || !slices.Contains(ids, m.ID) && !slices.Contains(e.step.Payload.Leavers, m.Replica.Cluster)
+				return !m.Removing || !slices.Contains(ids, m.ID) && !slices.Contains(e.step.Payload.RemovedClusters, m.Replica.Cluster)
 			}).IDs()
 			if err == nil && len(leaving) > 0 {
 				err = cmp.Or(e.memberClient().changeMembership(ctx, seen, *e.run.Profile.Members.CancelRemoval, nil, leaving),

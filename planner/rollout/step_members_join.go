@@ -91,7 +91,7 @@ func (j joinMemberStep) addLearner(ctx context.Context, seen clusterSnapshot, me
 		return j.registerMember(ctx, seen)
 	}
 	switch m := own[0]; {
-	case j.step.Payload.Replaces && len(recordedMembers(members, state.Record.MembershipChangeOf(id))) > 0:
+	case j.step.Payload.Replaces && len(recordedMembers(members, state.Stored.MembershipChangeOf(id))) > 0:
 		return oldMemberListedError(id)
 	case m.Learner && !m.Started:
 		return j.writeMemberList(ctx, seen, regions.JoinMemberList(id, members))

@@ -11,7 +11,7 @@ import (
 
 // UserCertificateReader reads the certificates that replicas get from the user's own manifests.
 type UserCertificateReader interface {
-	Own(ctx context.Context, id regions.ReplicaID) planner.UserCertificate
+	ReadUserCertificate(ctx context.Context, id regions.ReplicaID) planner.UserCertificate
 }
 
 // checkMemberCertificates validates the certificates of a running new member. A member that its peers cannot dial still follows the
@@ -23,13 +23,13 @@ func (j joinMemberStep) checkMemberCertificates(ctx context.Context, seen cluste
 	if pod == nil || !planner.UsesUserCertificates(j.run.Topology, state, *pod) {
 		return nil
 	}
-	certificate := j.run.Own.Own(ctx, pod.ID)
+	certificate := j.run.UserCertificates.ReadUserCertificate(ctx, pod.ID)
 	if why := planner.MemberCertificateProblem(j.run.Topology, state, *pod, certificate); why != "" {
 		return errors.New(why + ". The new member has not been promoted to a voter. Fix the certificate Secret in the member's cluster. " +
 			"Wait a minute or two for the pod to receive the change, then re-run the command")
 	}
-	if promoting && certificate.Unseen != "" {
-		return pendingError("the certificates of pod " + pod.ID.String() + " to become readable: " + texts.SafeLine(certificate.Unseen))
+	if promoting && certificate.ReadError != "" {
+		return pendingError("the certificates of pod " + pod.ID.String() + " to become readable: " + texts.SafeLine(certificate.ReadError))
 	}
 	return nil
 }

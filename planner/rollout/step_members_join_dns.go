@@ -20,7 +20,7 @@ func (n dnsChecker) waitUntilNamesAreKnown(ctx context.Context, ids []regions.Re
 		clusters: n.run.activeClusters(), timeout: n.waitTimeout(), pollInterval: dnsServerPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, _ error) {
 			for _, id := range ids {
-				if err := n.run.NewNames.CheckNewName(ctx, n.run.Topology.Spec.DNS.Zone, id); err != nil {
+				if err := n.run.DNSNames.CheckNewName(ctx, n.run.Topology.Spec.DNS.Zone, id); err != nil {
 					missing = append(missing, "the DNS servers to be ready for "+id.String()+": "+texts.SafeLine(err.Error()))
 				}
 			}

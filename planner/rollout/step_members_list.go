@@ -19,7 +19,7 @@ func (l writeMemberListStep) desiredList() regions.MemberList {
 		list.Generation = id // the new group's ID depends on it
 		return list
 	}
-	if l.step.Payload.Founds {
+	if l.step.Payload.Bootstraps {
 		return kustomize.BootstrapMemberList(l.run.Topology, l.run.Profile)
 	}
 	return l.run.Topology.ClosedMemberList()
@@ -37,7 +37,7 @@ func (l writeMemberListStep) performStep(ctx context.Context) error {
 		err = l.pollAllClusters(ctx, l.waitTimeout(), func(_ context.Context, seen clusterSnapshot) error {
 			return l.requireOnlyIncomingVolumes(seen, true)
 		})
-	case l.step.Payload.Founds:
+	case l.step.Payload.Bootstraps:
 		err = l.pollAllClusters(ctx, l.waitTimeout(), l.requireNotBootstrapped)
 	case l.step.Payload.Reported:
 		err = l.memberClient().pollMembers(ctx, l.waitTimeout(), requireAllMembersStarted)

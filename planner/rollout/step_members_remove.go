@@ -20,14 +20,14 @@ type removeMembersStep struct {
 }
 
 func (r removeMembersStep) describeTargets() string {
-	return cmp.Or(joinReplicaIDs(r.step.Payload.Targets), "the members in "+strings.Join(r.step.Payload.Leavers, ", "))
+	return cmp.Or(joinReplicaIDs(r.step.Payload.Targets), "the members in "+strings.Join(r.step.Payload.RemovedClusters, ", "))
 }
 
 // membersToRemove returns the members that have yet to be removed. A replaced replica keeps its new member.
 func (r removeMembersStep) membersToRemove(seen clusterSnapshot, members regions.DatabaseMembers) regions.DatabaseMembers {
 	ids := r.forcedIDs
 	for _, id := range r.step.Payload.Targets {
-		ids = unionOfIDs(ids, recordedMembers(members, seen.states[id.Cluster].Record.MembershipChangeOf(id)).IDs())
+		ids = unionOfIDs(ids, recordedMembers(members, seen.states[id.Cluster].Stored.MembershipChangeOf(id)).IDs())
 		if !r.step.Payload.Replaces {
 			ids = unionOfIDs(ids, members.ForReplica(id).IDs())
 		}
@@ -50,7 +50,7 @@ func (r removeMembersStep) removeMembers(ctx context.Context) error {
 		return err
 	}
 	leaving := r.membersToRemove(seen, members)
-	inProgress := len(leaving) == 0 || slices.ContainsFunc(leaving, func(m regions.DatabaseMember) bool { return m.Leaving || m.Learner })
+	inProgress := len(leaving) == 0 || slices.ContainsFunc(leaving, func(m regions.DatabaseMember) bool { return m.Removing || m.Learner })
 	switch {
 	case r.step.Payload.Replaces:
 		err = r.runGuardedReplacement(ctx, r.step.Disrupts, func(_ context.Context,
@@ -83,7 +83,7 @@ func (r removeMembersStep) requireReadyForRemoval(ctx context.Context, seen clus
 // isRemovalRecorded reports whether an earlier run started this removal.
 func (r removeMembersStep) isRemovalRecorded(seen clusterSnapshot) bool {
 	return slices.ContainsFunc(r.step.Payload.Targets, func(id regions.ReplicaID) bool {
-		change := seen.states[id.Cluster].Record.MembershipChangeOf(id)
+		change := seen.states[id.Cluster].Stored.MembershipChangeOf(id)
 		return change != nil && change.Kind == regions.MemberLeaving
 	})
 }
@@ -110,7 +110,7 @@ func (r removeMembersStep) requirePlannedTolerance(ctx context.Context, seen clu
 	down := slices.DeleteFunc(r.run.expectedDown.sortedReplicas(), func(id regions.ReplicaID) bool {
 		return !now.Down[id] || slices.Contains(r.step.Payload.Targets, id)
 	})
-	if planned := r.step.Exposure; len(down) > 0 && planned != nil && now.FaultTolerance().Slack < planned.Slack {
+	if planned := r.step.FaultTolerance; len(down) > 0 && planned != nil && now.FaultTolerance().QuorumMargin < planned.QuorumMargin {
 		return pendingError(joinReplicaIDs(down) + " to become ready again. If you want to remove the unavailable replicas first, " +
 			"interrupt the " +
 			"run and re-run the command")
@@ -149,10 +149,10 @@ func (r removeMembersStep) beginRemoval(ctx context.Context, seen clusterSnapsho
 // still holds data.
 func (r removeMembersStep) requireMemberIdentified(seen clusterSnapshot, members regions.DatabaseMembers, id regions.ReplicaID) error {
 	state := seen.states[id.Cluster]
-	if change := state.Record.MembershipChangeOf(id); len(members.ForReplica(id)) > 0 || change != nil && len(change.Members) > 0 {
+	if change := state.Stored.MembershipChangeOf(id); len(members.ForReplica(id)) > 0 || change != nil && len(change.Members) > 0 {
 		return nil
 	}
-	if r.run.Profile.Members.StartupState && state.Record.MembershipChangeOf(id) != nil {
+	if r.run.Profile.Members.StartupState && state.Stored.MembershipChangeOf(id) != nil {
 		return nil // it was started, but has not been added
 	}
 	if pod := planner.FindPod(state, id); pod != nil && pod.IsUp() {
@@ -238,7 +238,7 @@ func (d *removalProgress) advanceRemoval(ctx context.Context, seen clusterSnapsh
 		return nil
 	}
 	for _, m := range leaving {
-		dataReplicas += m.Holds
+		dataReplicas += m.DataCopies
 	}
 	if err := cmp.Or(d.checkPaused(seen), d.requireQuorumAfterForcedRemoval(seen, members)); err != nil {
 		return err

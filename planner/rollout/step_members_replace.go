@@ -22,7 +22,7 @@ func (b stepBase) runGuardedReplacement(ctx context.Context, takesDown []regions
 		return b.recoveryGuard().runWhenSafe(ctx, nil, act)
 	}
 	g := b.disruptionGuard()
-	g.policy.recoveryIfDown = !b.step.Payload.NewDisks
+	g.policy.recoveryIfDown = !b.step.Payload.NewVolumesOnly
 	return g.prepareAndRunWhenSafe(ctx, takesDown, restartReplicaStep{b}.transferLeadership, act)
 }
 
@@ -31,7 +31,7 @@ func (b stepBase) runGuardedReplacement(ctx context.Context, takesDown []regions
 func (b stepBase) markReplacementDone(ctx context.Context) error {
 	later := b.run.plan.Steps[b.run.stepNumbers[b.step.ID]:]
 	if slices.ContainsFunc(later, func(s planner.Step) bool {
-		return s.Traits().News == regions.ChangeReplaced && slices.Equal(s.Payload.Targets, b.step.Payload.Targets)
+		return s.Traits().HistoryChange == regions.ChangeReplaced && slices.Equal(s.Payload.Targets, b.step.Payload.Targets)
 	}) {
 		return nil
 	}
@@ -94,7 +94,7 @@ func (n replaceVolumeStep) performStep(ctx context.Context) error {
 	retainer := pvRetention{stepBase: n.stepBase}
 	err := n.runGuardedReplacement(ctx, n.step.Disrupts, func(ctx context.Context, seen clusterSnapshot) error {
 		state := seen.states[n.step.Cluster]
-		change := state.Record.MembershipChangeOf(n.targetReplica())
+		change := state.Stored.MembershipChangeOf(n.targetReplica())
 		if change == nil {
 			return stalePlanError("the replacement of " + n.targetReplica().String() + " is no longer recorded in the state ConfigMap, " +
 				"so quorate " +
@@ -196,7 +196,7 @@ func (n replaceVolumeStep) verifyStep(ctx context.Context) error {
 
 // clearFinishedReplacements removes the membership changes that were only waiting for the health check.
 func clearFinishedReplacements(r *regions.StateConfigMap) {
-	for _, m := range r.Moves {
+	for _, m := range r.MembershipChanges {
 		if m.Ended {
 			r.FinishMembershipChange(m.Replica)
 		}

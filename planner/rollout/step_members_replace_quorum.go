@@ -19,7 +19,7 @@ func (b stepBase) requireQuorumToDiscard(seen clusterSnapshot, disks []regions.R
 		return pvc != nil && planner.MayHoldIntactData(*pvc)
 	})
 	members := regions.ObservedMembership(b.run.Topology, seen.sortedStates(), regions.SurplusCountsAsMember)
-	members.Layout.Replication = b.run.plan.Promise.Replication
+	members.Layout.Replication = b.run.plan.Goal.Replication
 	if !intact || b.step.Payload.DeclaredLost || b.run.Topology.HasDynamicMembership() || planner.HasQuorum(members) {
 		return nil
 	}

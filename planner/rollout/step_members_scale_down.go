@@ -22,7 +22,7 @@ func (s scaleDownStep) performStep(ctx context.Context) error {
 	var disks []regions.RetainedVolumeRef
 	retainer := pvRetention{stepBase: s.stepBase}
 	err := s.pollAllClusters(ctx, s.waitTimeout(), func(ctx context.Context, seen clusterSnapshot) (err error) {
-		if disks, err = s.recordVolumesToRetain(ctx, seen); err != nil || s.step.Payload.LeaveClaims {
+		if disks, err = s.recordVolumesToRetain(ctx, seen); err != nil || s.step.Payload.KeepPVCNames {
 			return err
 		}
 		retainer.disks = disks
@@ -82,7 +82,7 @@ func (s scaleDownStep) recordVolumesToRetain(ctx context.Context, seen clusterSn
 	if err != nil {
 		return nil, err
 	}
-	if len(members.ForReplica(id))+len(recordedMembers(members, state.Record.MembershipChangeOf(id))) > 0 {
+	if len(members.ForReplica(id))+len(recordedMembers(members, state.Stored.MembershipChangeOf(id))) > 0 {
 		return nil, stalePlanError(id.String() + " is still a member of the database")
 	}
 	if err := s.journalIntent(ctx, s.step.Summary, seen); err != nil {
@@ -109,7 +109,7 @@ func (s scaleDownStep) terminateReplica(ctx context.Context, seen clusterSnapsho
 			return err
 		}
 		return pendingError("pod " + id.String() + " to terminate")
-	case seen.replica(id).IsLive() && (pod.Loose != nil || sts == nil):
+	case seen.replica(id).IsLive() && (pod.Orphaned != nil || sts == nil):
 		if err := s.statefulSetClient().deletePod(ctx, *pod); err != nil {
 			return err
 		}
@@ -148,8 +148,8 @@ func (s scaleDownStep) finishScaleDown(ctx context.Context, seen clusterSnapshot
 		return stalePlanError("a new PVC was created for " + id.String() + " while the replica was being removed")
 	}
 	return s.clearMembershipChange(ctx, id, func(r *regions.StateConfigMap) {
-		if s.step.Payload.LeaveClaims {
-			r.Left = mergeVolumeRecords(r.Left, slices.DeleteFunc(slices.Clone(disks),
+		if s.step.Payload.KeepPVCNames {
+			r.RetainedInPlace = mergeVolumeRecords(r.RetainedInPlace, slices.DeleteFunc(slices.Clone(disks),
 				func(d regions.RetainedVolumeRef) bool { return d.FindPVC(state) == nil }))
 		}
 	})
@@ -169,14 +169,14 @@ func (k pvRetention) retainPVsAndDeletePVCs(ctx context.Context) error {
 	if err := k.retainPVs(ctx); err != nil {
 		return err
 	}
-	return k.forEachVolume(ctx, "delete", k.run.Volumes.GiveUp)
+	return k.forEachVolume(ctx, "delete", k.run.Volumes.DeletePVC)
 }
 
 // requirePVCsDeleted returns a pendingError while any of the original PVCs exists.
 func (k pvRetention) requirePVCsDeleted(state regions.ClusterState) error {
 	for _, disk := range k.disks {
 		if disk.FindPVC(state) != nil {
-			return pendingError("PVC " + texts.SafeValue(disk.Claim) + " in " + state.Cluster + " to be deleted")
+			return pendingError("PVC " + texts.SafeValue(disk.PVC) + " in " + state.Cluster + " to be deleted")
 		}
 	}
 	return nil
@@ -204,7 +204,7 @@ const resourceQuotaLag = 15 * time.Second
 // from binding.
 func (k pvRetention) createRetainedPVCIfAllowed(ctx context.Context, disk regions.RetainedVolumeRef, began time.Time) error {
 	cluster := k.step.Cluster
-	err := k.run.Volumes.Keep(ctx, cluster, disk)
+	err := k.run.Volumes.BindRetainedPVC(ctx, cluster, disk)
 	if !errors.Is(err, ErrDenied) {
 		return err
 	}
@@ -220,7 +220,7 @@ func (k pvRetention) forEachVolume(ctx context.Context, operation string, do fun
 	regions.RetainedVolumeRef) error,
 ) error {
 	for _, disk := range k.disks {
-		pvc := "PersistentVolumeClaim/" + texts.SafeValue(disk.Claim)
+		pvc := "PersistentVolumeClaim/" + texts.SafeValue(disk.PVC)
 		if err := do(ctx, k.step.Cluster, disk); err != nil {
 			return fmt.Errorf("cannot %s %s in %s: %w", operation, pvc, k.step.Cluster, err)
 		}
@@ -247,6 +247,6 @@ func mergeVolumeRecords(earlier, newer []regions.RetainedVolumeRef) []regions.Re
 // volumesOfReplica filters the recorded volumes, so that a state ConfigMap cannot cause the deletion of another replica's PVC.
 func volumesOfReplica(state regions.ClusterState, id regions.ReplicaID, disks []regions.RetainedVolumeRef) []regions.RetainedVolumeRef {
 	return slices.DeleteFunc(slices.Clone(disks), func(d regions.RetainedVolumeRef) bool {
-		return !regions.IsPVCOfReplica(state, regions.PVCState{Name: d.Claim}, id)
+		return !regions.IsPVCOfReplica(state, regions.PVCState{Name: d.PVC}, id)
 	})
 }

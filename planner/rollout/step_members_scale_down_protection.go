@@ -23,7 +23,7 @@ func (s recordScaleDownPolicyStep) performStep(ctx context.Context) error {
 		return err
 	}
 	for _, cluster := range s.run.activeClusters() {
-		err := s.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		err := s.run.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			if !r.Exists {
 				return errNoStateConfigMap
 			}

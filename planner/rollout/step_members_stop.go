@@ -104,7 +104,7 @@ func (s stopMemberStep) scaleDown(ctx context.Context, seen clusterSnapshot) err
 	case sts.Replicas > want+1:
 		return stalePlanError(fmt.Sprintf("StatefulSet %s/%s now has %d replicas, so this step would terminate several pods at once",
 			id.Cluster, id.Pool, sts.Replicas))
-	case sts.DropsClaims:
+	case sts.DropsPVCs:
 		return stalePlanError(fmt.Sprintf("StatefulSet %s/%s now deletes PVCs when it is scaled down", id.Cluster, id.Pool))
 	}
 	return s.statefulSetClient().setReplicasAndPartition(ctx, seen, sts, want, want)

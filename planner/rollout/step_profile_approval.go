@@ -27,7 +27,7 @@ func (s approveProfileStep) performStep(ctx context.Context) error {
 		if !slices.Contains(s.step.Payload.ApproveIn, cluster) {
 			continue
 		}
-		err := s.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		err := s.run.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			if !r.Exists {
 				return errNoStateConfigMap
 			}

@@ -79,11 +79,11 @@ func (s deleteRetainedVolumesStep) deleteRecordedVolumes(ctx context.Context) er
 func (s deleteRetainedVolumesStep) discardVolume(ctx context.Context, seen clusterSnapshot, disk regions.RetainedVolumeRef,
 	retained map[regions.RetainedVolumeRef]bool,
 ) ([]string, error) {
-	cluster, pvc := disk.Replica.Cluster, texts.SafeValue(disk.Claim)
-	if id, mounted := regions.ReplicaUsingPVC(seen.states[cluster], disk.Claim); mounted {
+	cluster, pvc := disk.Replica.Cluster, texts.SafeValue(disk.PVC)
+	if id, mounted := regions.ReplicaUsingPVC(seen.states[cluster], disk.PVC); mounted {
 		return nil, fmt.Errorf("not deleting PVC %s in %s: replica %s started using it after the plan was created", pvc, cluster, id)
 	}
-	remains, err := s.run.Disposal.Discard(ctx, cluster, disk)
+	remains, err := s.run.Discarder.Discard(ctx, cluster, disk)
 	retained[disk] = remains.Retained
 	switch {
 	case err != nil:
@@ -110,7 +110,7 @@ func (s deleteRetainedVolumesStep) updateVolumeRecords(ctx context.Context, chan
 	regions.RetainedVolumeRef),
 ) error {
 	for _, cluster := range s.volumeClusters() {
-		err := s.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		err := s.run.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			for _, disk := range s.step.Payload.Discards {
 				if disk.Replica.Cluster == cluster {
 					change(r, disk.RetainedVolumeRef)

@@ -22,12 +22,12 @@ type expandPVCStep struct{ stepBase }
 
 // findVolume returns false if the step's PVC is terminating or gone.
 func (g expandPVCStep) findVolume(state regions.ClusterState) (regions.Volume, bool) {
-	at := slices.IndexFunc(state.Claims, func(c regions.PVCState) bool { return c.Name == g.step.Payload.Claim && !c.Terminating })
+	at := slices.IndexFunc(state.PVCs, func(c regions.PVCState) bool { return c.Name == g.step.Payload.PVC && !c.Terminating })
 	if at < 0 {
 		return regions.Volume{}, false
 	}
 	want := regions.VolumeTemplate{Size: g.step.Payload.Size}
-	return regions.Volume{Replica: g.step.Payload.Targets[0], Claim: state.Claims[at], Want: want}, true
+	return regions.Volume{Replica: g.step.Payload.Targets[0], PVC: state.PVCs[at], Want: want}, true
 }
 
 // pollVolume re-reads the volume and calls do, until do no longer returns a pendingError.
@@ -36,7 +36,7 @@ func (g expandPVCStep) pollVolume(ctx context.Context, do func(context.Context, 
 		g.noteOfflineOnly(seen.states[g.step.Cluster])
 		v, found := g.findVolume(seen.states[g.step.Cluster])
 		if !found {
-			return stalePlanError(fmt.Sprintf("PVC %s in %s no longer exists or is being deleted", g.step.Payload.Claim, g.step.Cluster))
+			return stalePlanError(fmt.Sprintf("PVC %s in %s no longer exists or is being deleted", g.step.Payload.PVC, g.step.Cluster))
 		}
 		return do(ctx, seen, v)
 	})
@@ -46,7 +46,7 @@ func (g expandPVCStep) pollVolume(ctx context.Context, do func(context.Context, 
 func (g expandPVCStep) noteOfflineOnly(state regions.ClusterState) {
 	g.run.mu.Lock()
 	defer g.run.mu.Unlock()
-	for _, c := range state.Claims {
+	for _, c := range state.PVCs {
 		if c.Resize.Stage == regions.ResizeInUse {
 			g.run.offlineOnly[state.Cluster+"/"+c.Class] = true
 		}
@@ -57,7 +57,7 @@ func (g expandPVCStep) noteOfflineOnly(state regions.ClusterState) {
 func (g expandPVCStep) isOfflineOnly(v regions.Volume) (own, anywhere bool) {
 	g.run.mu.Lock()
 	defer g.run.mu.Unlock()
-	return g.run.offlineOnly[v.Replica.Cluster+"/"+v.Claim.Class], len(g.run.offlineOnly) > 0
+	return g.run.offlineOnly[v.Replica.Cluster+"/"+v.PVC.Class], len(g.run.offlineOnly) > 0
 }
 
 // isAlreadyDone leaves a mounted PVC to its replica's remount step once a driver has refused an attached volume. external-resizer retries
@@ -105,13 +105,13 @@ func (g expandPVCStep) requestSize(ctx context.Context, seen clusterSnapshot, v 
 	if at := slices.IndexFunc(g.run.plan.Steps, expandsPVC); at >= 0 {
 		g.step.Kind = g.run.plan.Steps[at].Kind
 	}
-	if err := g.journalIntent(ctx, fmt.Sprintf("expand PVC %s from %s to %s", v, v.Claim.Capacity, v.Want.Size), seen); err != nil {
+	if err := g.journalIntent(ctx, fmt.Sprintf("expand PVC %s from %s to %s", v, v.PVC.Capacity, v.Want.Size), seen); err != nil {
 		return err
 	}
-	if err := g.run.Resizing.Grow(ctx, g.step.Cluster, v.Claim, v.Want.Size); err != nil {
+	if err := g.run.Expander.Expand(ctx, g.step.Cluster, v.PVC, v.Want.Size); err != nil {
 		return fmt.Errorf("cannot request %s for PVC %s: %w", v.Want.Size, v, err)
 	}
-	return g.journalWrite("PersistentVolumeClaim/"+v.Claim.Name, "")
+	return g.journalWrite("PersistentVolumeClaim/"+v.PVC.Name, "")
 }
 
 // verifyStep waits until the file system is expanded, or until only a mount by a later step or pod is missing.
@@ -122,8 +122,8 @@ func (g expandPVCStep) verifyStep(ctx context.Context) error {
 		if v.Mismatch() != regions.VolumeTooSmall {
 			return nil
 		}
-		if v.Claim.Resize.Stage != stage && v.Claim.Resize.Stage != "" { // the stage is empty while a driver retries
-			stage, since = v.Claim.Resize.Stage, g.run.Now()
+		if v.PVC.Resize.Stage != stage && v.PVC.Resize.Stage != "" { // the stage is empty while a driver retries
+			stage, since = v.PVC.Resize.Stage, g.run.Now()
 		}
 		overdue := g.run.Now().Sub(since) >= g.resizeStageTimeout(stage)
 		return g.checkResizeProgress(v, planner.HasMountedVolumes(seen.states[g.step.Cluster], v.Replica), overdue)
@@ -142,16 +142,16 @@ func (g expandPVCStep) resizeStageTimeout(stage regions.ResizeStage) time.Durati
 // checkResizeProgress decides whether to wait, finish or fail for a volume that is still too small. overdue means that its stage has
 // timed out.
 func (g expandPVCStep) checkResizeProgress(v regions.Volume, mounted, overdue bool) error {
-	message := texts.SafeValue(v.Claim.Resize.Answer)
-	switch stage := v.Claim.Resize.Stage; {
+	message := texts.SafeValue(v.PVC.Resize.Message)
+	switch stage := v.PVC.Resize.Stage; {
 	case stage == regions.ResizeInfeasible:
 		return hintedError{
-			fmt.Errorf("the CSI driver cannot expand PVC %s from %s to %s: %s", v, v.Claim.Capacity, v.Want.Size, message),
+			fmt.Errorf("the CSI driver cannot expand PVC %s from %s to %s: %s", v, v.PVC.Capacity, v.Want.Size, message),
 			planner.InfeasibleSizeAdvice(),
 		}
 	case stage == regions.ResizeFailed && overdue:
 		return hintedError{
-			fmt.Errorf("the CSI driver failed to expand PVC %s from %s to %s: %s", v, v.Claim.Capacity, v.Want.Size, message),
+			fmt.Errorf("the CSI driver failed to expand PVC %s from %s to %s: %s", v, v.PVC.Capacity, v.Want.Size, message),
 			"fix the CSI driver's error (for a provider rate limit, wait until it resets), then re-run the command to continue the " +
 				"expansion. To cancel the expansion instead, restore the previous size in the topology and run `quorate apply`. Volumes " +
 				"that are already expanded keep their new size",

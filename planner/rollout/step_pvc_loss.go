@@ -24,7 +24,7 @@ func (b stepBase) refuseVolumeLoss(v clusterSnapshot, targets []regions.ReplicaI
 	}
 	for _, id := range targets {
 		reason := planner.VolumeAtRiskReason(v.states[id.Cluster], id)
-		if reason != "" && !(b.step.Payload.LoseDisk && b.isVolumeLossApproved(v.states[id.Cluster], id)) {
+		if reason != "" && !(b.step.Payload.DiscardVolume && b.isVolumeLossApproved(v.states[id.Cluster], id)) {
 			return stalePlanError(reason)
 		}
 	}
@@ -55,7 +55,7 @@ func (b stepBase) withVolumeLossCheck(targets []regions.ReplicaID, act func(cont
 }
 
 func newRecreatePodAction(base stepBase) stepAction {
-	if base.step.Payload.LoseDisk {
+	if base.step.Payload.DiscardVolume {
 		return restartWithEmptyVolumeStep{base}
 	}
 	return recreatePodsStep{base}

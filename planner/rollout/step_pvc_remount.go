@@ -23,7 +23,7 @@ func (r restartForExpansionStep) undersizedVolumes(state regions.ClusterState) [
 
 // awaitsControllerExpansion reports whether the volume itself has yet to be expanded, and not only its file system.
 func awaitsControllerExpansion(v regions.Volume) bool {
-	return !v.RequestsDesiredSize() || v.Claim.Resize.Stage != regions.ResizeOnNode
+	return !v.RequestsDesiredSize() || v.PVC.Resize.Stage != regions.ResizeOnNode
 }
 
 func (r restartForExpansionStep) isAlreadyDone(ctx context.Context) (bool, string) {
@@ -194,7 +194,7 @@ func findNewlyDownReplica(before, now clusterSnapshot, except ...regions.Replica
 func (r restartForExpansionStep) verifyStep(ctx context.Context) error {
 	expanded := func(state regions.ClusterState, _ regions.ReplicaID) string {
 		if undersized := r.undersizedVolumes(state); len(undersized) > 0 {
-			return fmt.Sprintf("the file system of PVC %s to be expanded (currently %s)", undersized[0], undersized[0].Claim.Capacity)
+			return fmt.Sprintf("the file system of PVC %s to be expanded (currently %s)", undersized[0], undersized[0].PVC.Capacity)
 		}
 		return ""
 	}

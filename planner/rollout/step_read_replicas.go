@@ -25,7 +25,7 @@ func (r removeReadReplicaStep) performStep(ctx context.Context) error {
 	id, want := r.step.Payload.Targets[0], *r.step.Payload.Replicas
 	return r.disruptionGuard().runWhenSafe(ctx, r.step.Payload.Targets, func(ctx context.Context, seen clusterSnapshot) error {
 		state := seen.states[id.Cluster]
-		if state.Record.MembershipChangeOf(id) != nil { // an interrupted replacement
+		if state.Stored.MembershipChangeOf(id) != nil { // an interrupted replacement
 			if err := r.clearMembershipChange(ctx, id, func(*regions.StateConfigMap) {}); err != nil {
 				return err
 			}

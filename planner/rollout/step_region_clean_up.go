@@ -16,7 +16,7 @@ func (w cleanUpClusterStep) deleteTombstonedLeases(ctx context.Context) error {
 	return w.waiter().pollUntil(ctx, waitSpec{
 		clusters: clusters, timeout: w.run.LeaseTTL + w.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {
-			notes, err := w.run.Withdrawal.EndLeases(ctx, w.step.Cluster, w.run.Run)
+			notes, err := w.run.Cleaner.EndLeases(ctx, w.step.Cluster, w.run.Run)
 			if err != nil {
 				return nil, err
 			}
@@ -65,10 +65,10 @@ func (d dropTombstoneStep) finishRemoval(ctx context.Context, seen clusterSnapsh
 		}
 	}
 	for _, cluster := range d.run.activeClusters() {
-		if !seen.states[cluster].Record.Exists {
+		if !seen.states[cluster].Stored.Exists {
 			continue
 		}
-		err := d.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		err := d.run.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			r.ForgetCluster(t.Name)
 			r.Removed = slices.DeleteFunc(slices.Clone(r.Removed), func(known regions.ClusterRemovalRecord) bool {
 				return known.IsSameCluster(removed) && len(known.Volumes) == 0

@@ -32,7 +32,7 @@ func (e recordEvacuationStep) performStep(ctx context.Context) error {
 	}
 	region := planner.ClustersInRegions(e.run.Topology, []string{e.step.Region})
 	for _, cluster := range e.run.activeClusters() {
-		err := e.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
+		err := e.run.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error {
 			e.setEvacuation(r, entry)
 			if !e.evacuated && slices.Contains(region, cluster) {
 				r.Restart = nil // all its pods are recreated, and the restart may have finished elsewhere

@@ -13,8 +13,8 @@ import (
 // ClusterCleaner deletes the objects of a removed cluster that are in no overlay. Each method is idempotent, and returns notes on what
 // remains.
 type ClusterCleaner interface {
-	// EndAuthority deletes the cluster's copy of the CA key, after verifying that a remaining cluster has the same key.
-	EndAuthority(ctx context.Context, cluster string) (notes []string, err error)
+	// DeleteDNSServer deletes the cluster's copy of the CA key, after verifying that a remaining cluster has the same key.
+	DeleteDNSServer(ctx context.Context, cluster string) (notes []string, err error)
 	// EndLeases deletes the cluster's Leases, except those with a different holder.
 	EndLeases(ctx context.Context, cluster, holder string) (notes []string, err error)
 	// EndAccess deletes the ServiceAccount with which the removed cluster's DNS server watches another cluster.
@@ -45,7 +45,7 @@ func (w cleanUpClusterStep) performStep(ctx context.Context) error {
 			"`quorate apply`")
 	}
 	if w.run.Topology.IssuesCertificates() && !sharesKubernetesCluster(seen, w.run.Topology, w.step.Cluster) {
-		if err := w.noteLeftovers(w.run.Withdrawal.EndAuthority(ctx, w.step.Cluster)); err != nil {
+		if err := w.noteLeftovers(w.run.Cleaner.DeleteDNSServer(ctx, w.step.Cluster)); err != nil {
 			return err
 		}
 	}
@@ -64,7 +64,7 @@ func (w cleanUpClusterStep) deleteLeases(ctx context.Context) error {
 	}
 	w.run.releaseEvictionBlock(ctx) // the renewal still includes this cluster
 	w.run.lock.retireLease(ctx, w.run.Clock, w.step.Cluster)
-	return w.noteLeftovers(w.run.Withdrawal.EndLeases(ctx, w.step.Cluster, w.run.Run))
+	return w.noteLeftovers(w.run.Cleaner.EndLeases(ctx, w.step.Cluster, w.run.Run))
 }
 
 // waitUntilClusterEmpty waits until the cluster has no pods of replicas and no DNS record.
@@ -108,7 +108,7 @@ func (w cleanUpClusterStep) describeRemainingDNSRecord(ctx context.Context) []st
 	if w.isTombstoned() {
 		return nil // the DNS servers may no longer know the cluster
 	}
-	switch answer, err := w.run.Authority.Lookup(ctx, dns.ClusterName(w.run.Topology.Spec.DNS.Zone, w.step.Cluster)); {
+	switch answer, err := w.run.DNS.Lookup(ctx, dns.ClusterName(w.run.Topology.Spec.DNS.Zone, w.step.Cluster)); {
 	case err != nil:
 		return []string{fmt.Sprintf("the DNS record of cluster %s to be removed: %v", w.step.Cluster, err)}
 	case len(answer) > 0:
@@ -142,7 +142,7 @@ func (w cleanUpClusterStep) deleteObjects(ctx context.Context, state regions.Clu
 			return err
 		}
 	}
-	for _, name := range state.Ending {
+	for _, name := range state.Terminating {
 		refs = append(refs, regions.ObjectRef{
 			APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: w.stateConfigMapRef().Namespace,
 			Name: name,
@@ -165,7 +165,7 @@ func (w cleanUpClusterStep) deleteEmptyStatefulSet(ctx context.Context, name str
 			if sts.Replicas > 0 {
 				return nil, fmt.Errorf("another client has scaled StatefulSet %s/%s up again", w.step.Cluster, name)
 			}
-			if err := w.run.Removal.End(ctx, w.step.Cluster, *sts); err != nil {
+			if err := w.run.Destroyer.DeleteStatefulSet(ctx, w.step.Cluster, *sts); err != nil {
 				return pendingIfRetryable(fmt.Errorf("cannot delete StatefulSet %s in %s: %w", name, w.step.Cluster, err), w.step.Cluster)
 			}
 			return nil, w.journalWrite("StatefulSet/"+name, "")
@@ -180,13 +180,13 @@ func (w cleanUpClusterStep) deleteStateConfigMap(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot list the retained PVs in %s: %w", w.step.Cluster, err)
 	}
-	isLeft := func(k regions.RetainedVolume) bool { return k.Left }
-	if !state.Record.Exists || len(state.Retained) == 0 && !slices.ContainsFunc(state.Kept, isLeft) {
+	isLeft := func(k regions.RetainedVolume) bool { return k.HasReplicaName }
+	if !state.Stored.Exists || len(state.Retained) == 0 && !slices.ContainsFunc(state.RetainedPVCs, isLeft) {
 		return deleteDataStep(w).deleteObjectsAndWait(ctx, []regions.ObjectRef{w.stateConfigMapRef()})
 	}
-	err = w.run.Records.Update(ctx, w.step.Cluster, func(r *regions.StateConfigMap) error {
+	err = w.run.State.Update(ctx, w.step.Cluster, func(r *regions.StateConfigMap) error {
 		*r = regions.StateConfigMap{
-			Exists: r.Exists, Epoch: r.Epoch, Runs: r.Runs, Topologies: r.Topologies, Left: r.Left,
+			Exists: r.Exists, Epoch: r.Epoch, Runs: r.Runs, Topologies: r.Topologies, RetainedInPlace: r.RetainedInPlace,
 			Retained: r.Retained,
 		}
 		return nil
@@ -205,7 +205,7 @@ func sharesKubernetesCluster(v clusterSnapshot, t *regions.Topology, removed str
 		if state, read := v.states[name]; read {
 			return state.UID == uid
 		}
-		return slices.ContainsFunc(v.sortedStates(), func(s regions.ClusterState) bool { return s.Record.Clusters[name] == uid })
+		return slices.ContainsFunc(v.sortedStates(), func(s regions.ClusterState) bool { return s.Stored.Clusters[name] == uid })
 	})
 }
 
@@ -230,13 +230,13 @@ func (f deregisterClusterStep) performStep(ctx context.Context) error {
 		return err
 	}
 	registeredIn := slices.DeleteFunc(f.run.activeClusters(), func(cluster string) bool {
-		return seen.states[cluster].Record.Clusters[f.step.Cluster] == ""
+		return seen.states[cluster].Stored.Clusters[f.step.Cluster] == ""
 	})
 	for _, cluster := range registeredIn {
 		if f.run.Topology.InClusterDNSServer() == nil || regions.IsClusterBeingRemoved(f.run.Topology, cluster) {
 			continue
 		}
-		if err := f.noteLeftovers(f.run.Withdrawal.EndAccess(ctx, cluster, f.step.Cluster)); err != nil {
+		if err := f.noteLeftovers(f.run.Cleaner.EndAccess(ctx, cluster, f.step.Cluster)); err != nil {
 			return err
 		}
 	}
@@ -247,7 +247,7 @@ func (f deregisterClusterStep) performStep(ctx context.Context) error {
 		return err
 	}
 	for _, cluster := range registeredIn {
-		if err := f.run.Records.Update(ctx, cluster,
+		if err := f.run.State.Update(ctx, cluster,
 			func(r *regions.StateConfigMap) error { r.ForgetCluster(f.step.Cluster); return nil }); err != nil {
 			return fmt.Errorf("cannot remove the cluster from the state ConfigMap in %s: %w", cluster, err)
 		}
@@ -269,10 +269,10 @@ func (f deregisterClusterStep) recordRemovedCluster(ctx context.Context, seen cl
 		return nil
 	}
 	for _, cluster := range f.run.activeClusters() {
-		if !seen.states[cluster].Record.Exists {
+		if !seen.states[cluster].Stored.Exists {
 			continue
 		}
-		err := f.run.Records.Update(ctx, cluster,
+		err := f.run.State.Update(ctx, cluster,
 			func(r *regions.StateConfigMap) error { r.Removed = r.Removed.WithClusters(known...); return nil })
 		if err != nil {
 			return fmt.Errorf("cannot record the retained PVs of %s in %s: %w", f.step.Cluster, cluster, err)
@@ -286,8 +286,9 @@ func (f deregisterClusterStep) readRemovedCluster(ctx context.Context, seen clus
 	read bool, err error,
 ) {
 	planned := planner.RemovedClusterView{Name: f.step.Cluster}
-	if at := slices.IndexFunc(f.run.plan.Leavers, func(l planner.RemovedClusterView) bool { return l.Name == f.step.Cluster }); at >= 0 {
-		planned = f.run.plan.Leavers[at]
+	if at := slices.IndexFunc(f.run.plan.RemovedClusters,
+		func(l planner.RemovedClusterView) bool { return l.Name == f.step.Cluster }); at >= 0 {
+		planned = f.run.plan.RemovedClusters[at]
 	}
 	removed = regions.ClusterRemovalRecord{
 		Name: f.step.Cluster, Context: planned.Context, Namespace: planned.Namespace,

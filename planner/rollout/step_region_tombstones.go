@@ -17,7 +17,7 @@ import (
 // It drops the tombstone of the step's cluster if that cluster returned during an interrupted removal, and has been cleaned up since.
 func (f deregisterClusterStep) recordTombstones(ctx context.Context, seen clusterSnapshot) error {
 	var added regions.Tombstones
-	for _, l := range lists.Filter(f.run.plan.Leavers, planner.RemovedClusterView.LeavesTombstone) {
+	for _, l := range lists.Filter(f.run.plan.RemovedClusters, planner.RemovedClusterView.LeavesTombstone) {
 		added = added.With(f.newTombstone(l, seen))
 	}
 	return f.updateTombstones(ctx, seen, func(t regions.Tombstones) regions.Tombstones { return t.Without(f.step.Cluster).With(added...) })
@@ -30,7 +30,7 @@ func (f deregisterClusterStep) newTombstone(l planner.RemovedClusterView, seen c
 		Run: f.run.Run, At: truncateToMillisUTC(f.run.Now()),
 	}
 	for _, state := range seen.sortedStates() {
-		if earlier, _ := state.Record.Tombstones.Find(regions.ClusterState{Cluster: l.Name}); earlier.IsSameCluster(tombstone) {
+		if earlier, _ := state.Stored.Tombstones.Find(regions.ClusterState{Cluster: l.Name}); earlier.IsSameCluster(tombstone) {
 			return earlier
 		}
 	}
@@ -47,13 +47,13 @@ func (f deregisterClusterStep) recordedUID(l planner.RemovedClusterView, seen cl
 // updateTombstones changes the tombstones in every remaining cluster that has a state ConfigMap.
 func (b stepBase) updateTombstones(ctx context.Context, seen clusterSnapshot, change func(regions.Tombstones) regions.Tombstones) error {
 	for _, cluster := range b.run.activeClusters() {
-		record := seen.states[cluster].Record
+		record := seen.states[cluster].Stored
 		changed := change(record.Tombstones)
 		if !record.Exists || regions.IsClusterBeingRemoved(b.run.Topology, cluster) || len(changed)+len(record.Tombstones) == 0 ||
 			reflect.DeepEqual(changed, record.Tombstones) {
 			continue
 		}
-		err := b.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error { r.Tombstones = change(r.Tombstones); return nil })
+		err := b.run.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error { r.Tombstones = change(r.Tombstones); return nil })
 		if err != nil {
 			return fmt.Errorf("cannot update the tombstones in the state ConfigMap in %s: %w", cluster, err)
 		}

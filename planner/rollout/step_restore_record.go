@@ -41,7 +41,7 @@ func (b stepBase) updateRestoreRecords(ctx context.Context, seen clusterSnapshot
 		return err
 	}
 	for _, cluster := range b.run.activeClusters() {
-		err := b.run.Records.Update(ctx, cluster, func(r *regions.StateConfigMap) error { update(r, seen.states[cluster]); return nil })
+		err := b.run.State.Update(ctx, cluster, func(r *regions.StateConfigMap) error { update(r, seen.states[cluster]); return nil })
 		if err != nil {
 			return fmt.Errorf("cannot record the restore in the state ConfigMap in %s: %w", cluster, err)
 		}
@@ -89,7 +89,7 @@ func (b stepBase) desiredImage(cluster string) string {
 func (s recordRestoreStep) markSwitched(r *regions.StateConfigMap, _ regions.ClusterState) {
 	r.Database.ClusterID, r.Database.Installed, r.Database.Unverified = "", cmp.Or(r.Database.Installed, s.run.Run), s.run.Run
 	if s.run.plan.Recovery.Operation != planner.OperationUndo {
-		for _, change := range r.Moves {
+		for _, change := range r.MembershipChanges {
 			r.FinishMembershipChange(change.Replica)
 		}
 		r.Restart, r.Returning, r.Upgrade = nil, nil, nil
@@ -115,7 +115,7 @@ func setRestorePhase(r *regions.StateConfigMap, phase regions.RestorePhase) {
 // one. With complete, each incoming volume must also have its name.
 func (b stepBase) requireOnlyIncomingVolumes(seen clusterSnapshot, complete bool) error {
 	for _, state := range seen.sortedStates() {
-		record := state.Record.Restore
+		record := state.Stored.Restore
 		if record == nil || record.ID != b.run.plan.Recovery.ID {
 			return stalePlanError("the state ConfigMap in " + state.Cluster + " no longer records this restore")
 		}
@@ -127,12 +127,12 @@ func (b stepBase) requireOnlyIncomingVolumes(seen clusterSnapshot, complete bool
 		})
 		if at := slices.IndexFunc(current, isOutgoingIn(state)); at >= 0 && !(record.Undone && planner.HasOriginalPVCs(state)) {
 			return stalePlanError(fmt.Sprintf("PVC %s in %s does not belong to the restore. Another client may have scaled the "+
-				"StatefulSet up", texts.SafeValue(current[at].Claim), state.Cluster))
+				"StatefulSet up", texts.SafeValue(current[at].PVC), state.Cluster))
 		}
 		for _, disk := range incomingVolumes(state) {
-			isAttached := func(v regions.RetainedVolumeRef) bool { return v.Claim == disk.Claim && v.Volume == disk.Volume }
+			isAttached := func(v regions.RetainedVolumeRef) bool { return v.PVC == disk.PVC && v.Volume == disk.Volume }
 			if complete && !slices.ContainsFunc(current, isAttached) {
-				return pendingError("PVC " + texts.SafeValue(disk.Claim) + " in " + state.Cluster + " to be bound to its new volume")
+				return pendingError("PVC " + texts.SafeValue(disk.PVC) + " in " + state.Cluster + " to be bound to its new volume")
 			}
 		}
 	}
@@ -141,7 +141,7 @@ func (b stepBase) requireOnlyIncomingVolumes(seen clusterSnapshot, complete bool
 
 // incomingVolumes returns the volumes that an unfinished restore gives the cluster's replicas.
 func incomingVolumes(state regions.ClusterState) []regions.RetainedVolumeRef {
-	if record := state.Record.Restore; record.IsUnfinished() && record.Phase != regions.RestoreFenced {
+	if record := state.Stored.Restore; record.IsUnfinished() && record.Phase != regions.RestoreFenced {
 		return planner.OwnVolumes(state, record.Incoming)
 	}
 	return nil

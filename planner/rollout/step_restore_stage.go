@@ -83,13 +83,15 @@ func (s stageVolumesStep) plannedWorkspaces(seen clusterSnapshot) ([]Workspace, 
 		w, state := Workspace{Staged: staged}, seen.states[staged.Replica.Cluster]
 		readsVolume := s.run.plan.Recovery.Snapshot == "" && !slices.Contains(s.run.plan.Recovery.SkipVolumes, staged.Replica)
 		for _, previous := range planner.PreviousVolumes(state, staged.Since) {
-			if !readsVolume || previous.Claim != staged.Claim {
+			if !readsVolume || previous.PVC != staged.PVC {
 				continue
 			}
 			if w.SourceVolume = previous.Volume; s.step.Payload.Trial {
 				continue // the replica may still be using it
 			}
-			at := slices.IndexFunc(state.Kept, func(k regions.RetainedVolume) bool { return k.Volume == previous.Volume && !k.Terminating })
+			at := slices.IndexFunc(state.RetainedPVCs, func(k regions.RetainedVolume) bool {
+				return k.Volume == previous.Volume && !k.Terminating
+			})
 			if at < 0 {
 				return nil, hintedError{
 					fmt.Errorf("cannot read the volume of %s: PV %s has no retained PVC", staged.Replica,
@@ -97,7 +99,7 @@ func (s stageVolumesStep) plannedWorkspaces(seen clusterSnapshot) ([]Workspace, 
 					"if a ResourceQuota denies the PVC, raise it and re-run the command. " + skipVolumeHint(staged.Replica),
 				}
 			}
-			w.Source = state.Kept[at].Claim
+			w.Source = state.RetainedPVCs[at].PVC
 		}
 		if w.SourceVolume != "" || slices.Contains(s.run.plan.Recovery.Members, staged.Replica) {
 			out = append(out, w)

@@ -58,7 +58,7 @@ func (b stepBase) retainVolumes(ctx context.Context, seen clusterSnapshot, disks
 	if err := b.journalIntent(ctx, b.step.Summary, seen); err != nil {
 		return err
 	}
-	err := b.run.Records.Update(ctx, b.step.Cluster, func(r *regions.StateConfigMap) error {
+	err := b.run.State.Update(ctx, b.step.Cluster, func(r *regions.StateConfigMap) error {
 		if b.step.Payload.Phase == regions.RestoreFenced {
 			b.beginRestore(r, seen.states[b.step.Cluster])
 			setRestorePhase(r, regions.RestoreFenced)
@@ -127,7 +127,7 @@ func (s detachVolumesStep) performStep(ctx context.Context) error {
 	disks := lists.Filter(planner.OwnVolumes(state, state.UnaccountedRetainedPVs()), isOutgoingIn(state))
 	disks = slices.DeleteFunc(disks, func(disk regions.RetainedVolumeRef) bool {
 		return isStrandedReadReplica(state, disk.Replica) ||
-			slices.ContainsFunc(state.Record.Discarded, func(v regions.RetainedVolumeRef) bool { return v.Volume == disk.Volume })
+			slices.ContainsFunc(state.Stored.Discarded, func(v regions.RetainedVolumeRef) bool { return v.Volume == disk.Volume })
 	})
 	if len(disks) == 0 {
 		return nil
@@ -155,13 +155,13 @@ func (s detachVolumesStep) deleteOutgoingPVCs(ctx context.Context, seen clusterS
 		if err := s.retainVolumes(ctx, seen, disks); err != nil {
 			return err
 		}
-		if err := (pvRetention{s.stepBase, disks}).forEachVolume(ctx, "delete", s.run.Volumes.GiveUp); err != nil {
+		if err := (pvRetention{s.stepBase, disks}).forEachVolume(ctx, "delete", s.run.Volumes.DeletePVC); err != nil {
 			return err
 		}
-		return pendingError("PVC " + texts.SafeValue(disks[0].Claim) + " in " + state.Cluster + " to be deleted")
+		return pendingError("PVC " + texts.SafeValue(disks[0].PVC) + " in " + state.Cluster + " to be deleted")
 	}
 	if at := slices.IndexFunc(all, isTerminating); at >= 0 {
-		return pendingError("PVC " + texts.SafeValue(all[at].Claim) + " in " + state.Cluster + " to be deleted")
+		return pendingError("PVC " + texts.SafeValue(all[at].PVC) + " in " + state.Cluster + " to be deleted")
 	}
 	return nil
 }
@@ -189,7 +189,7 @@ func (s attachVolumesStep) performStep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.run.Records.Update(ctx, s.step.Cluster, func(r *regions.StateConfigMap) error {
+	return s.run.State.Update(ctx, s.step.Cluster, func(r *regions.StateConfigMap) error {
 		for _, disk := range disks {
 			r.ForgetRetainedPV(disk.Volume)
 		}
@@ -198,7 +198,7 @@ func (s attachVolumesStep) performStep(ctx context.Context) error {
 }
 
 func (s attachVolumesStep) attachVolume(ctx context.Context, disk regions.RetainedVolumeRef) error {
-	pvc := texts.SafeValue(disk.Claim)
+	pvc := texts.SafeValue(disk.PVC)
 	err := s.waiter().pollUntil(ctx, waitSpec{
 		clusters: []string{s.step.Cluster}, timeout: s.waitTimeout(), pollInterval: volumePollInterval,
 		pending: func(ctx context.Context, _ clusterSnapshot) ([]string, error) {

@@ -33,16 +33,16 @@ func (r recordRebuiltClusterStep) performStep(ctx context.Context) error {
 		return fmt.Errorf("cluster %s now has UID %s, but the plan expects UID %s. Check which cluster the kubeconfig context points "+
 			"to, then run `quorate plan`", r.Cluster, now, r.UID)
 	}
-	rebuilt := regions.ClusterRebuild{UID: r.UID, Former: r.Former, By: r.run.Run, At: truncateToMillisUTC(r.run.Now())}
+	rebuilt := regions.ClusterRebuild{UID: r.UID, PreviousUIDs: r.PreviousUIDs, By: r.run.Run, At: truncateToMillisUTC(r.run.Now())}
 	rebuilt.At = regions.TimestampAfter(regions.LatestClusterRebuild(r.Cluster, seen.sortedStates()).At, rebuilt.At)
 	if err := r.journalIntent(ctx, r.step.Summary, seen); err != nil {
 		return err
 	}
 	for _, cluster := range r.run.activeClusters() {
-		if cluster == r.Cluster || !seen.states[cluster].Record.Exists {
+		if cluster == r.Cluster || !seen.states[cluster].Stored.Exists {
 			continue // its own entry does not count; a new cluster gets the entry with its objects
 		}
-		if err := r.run.Records.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
+		if err := r.run.State.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
 			return r.replaceClusterUID(record,
 				rebuilt)
 		}); err != nil {
@@ -76,6 +76,6 @@ func storeRebuildRecord(r *regions.StateConfigMap, cluster string, rebuilt regio
 	if r.Rebuilt == nil {
 		r.Rebuilt = map[string]regions.ClusterRebuild{}
 	}
-	rebuilt.Former = slices.Clone(rebuilt.Former)
+	rebuilt.PreviousUIDs = slices.Clone(rebuilt.PreviousUIDs)
 	r.Rebuilt[cluster] = rebuilt
 }

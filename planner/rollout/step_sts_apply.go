@@ -25,7 +25,7 @@ func (a applyStep) applyStatefulSet(ctx context.Context, object map[string]any) 
 			a.run.markCreated(a.step.Cluster, ref.Name)
 			return a.createStatefulSet(ctx, object, ref)
 		}
-		previous, err := planner.AdoptOrphans(state, object, a.run.Former)
+		previous, err := planner.AdoptOrphans(state, object, a.run.PreviousTemplates)
 		if err == nil {
 			err = a.createStatefulSet(ctx, previous, ref)
 		}
@@ -53,7 +53,7 @@ func (a applyStep) createWithPreviousTemplate(ctx context.Context, object map[st
 	if planner.FindStatefulSet(state, ref.Name) != nil {
 		return nil // an earlier run created it
 	}
-	if err := a.createStatefulSet(ctx, planner.WithTemplate(object, a.run.Former[a.step.Cluster][ref.Name]), ref); err != nil {
+	if err := a.createStatefulSet(ctx, planner.WithTemplate(object, a.run.PreviousTemplates[a.step.Cluster][ref.Name]), ref); err != nil {
 		return err
 	}
 	return a.waitForFirstRevision(ctx, ref.Name)
@@ -71,7 +71,7 @@ func (a applyStep) waitUntilNotTerminating(ctx context.Context, pool string) (re
 				return nil, err
 			}
 			state = v.states[a.step.Cluster]
-			if slices.Contains(state.Ending, pool) {
+			if slices.Contains(state.Terminating, pool) {
 				return []string{fmt.Sprintf("the deletion of StatefulSet %s/%s to finish", a.step.Cluster, pool)}, nil
 			}
 			return nil, nil

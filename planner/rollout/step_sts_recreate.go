@@ -55,9 +55,9 @@ func (r recreateStatefulSetStep) checkSafeToRecreate(state regions.ClusterState,
 	for _, v := range regions.PoolVolumes(state, sts.Name, remaining,
 		regions.VolumeTemplatesOf(statefulSetRecreator(r).desiredStatefulSet())) {
 		switch {
-		case r.step.Payload.NewDisks || v.Mismatch() != regions.VolumeTooSmall:
+		case r.step.Payload.NewVolumesOnly || v.Mismatch() != regions.VolumeTooSmall:
 		case !v.RequestsDesiredSize():
-			return stalePlanError(fmt.Sprintf("PVC %s appeared after the plan was created and has only %s", v, v.Claim.Capacity))
+			return stalePlanError(fmt.Sprintf("PVC %s appeared after the plan was created and has only %s", v, v.PVC.Capacity))
 		case planner.HasMountedVolumes(state, v.Replica):
 			return pendingError(fmt.Sprintf("the file system of PVC %s to be expanded", v))
 		}
@@ -94,7 +94,7 @@ func (r statefulSetRecreator) deleteOrphaningPods(ctx context.Context, seen clus
 	if err != nil {
 		return nil, err
 	}
-	if sts.TakesClaims {
+	if sts.TakesPVCs {
 		return nil, fmt.Errorf("deleting StatefulSet %s/%s would also delete its PVCs. Set the StatefulSet's "+
 			"persistentVolumeClaimRetentionPolicy.whenDeleted to \"Retain\"", r.step.Cluster, sts.Name)
 	}
@@ -107,7 +107,7 @@ func (r statefulSetRecreator) deleteOrphaningPods(ctx context.Context, seen clus
 		return nil, err
 	}
 	r.setRecreating(true)
-	switch err := r.run.Resizing.Orphan(ctx, r.step.Cluster, *sts); {
+	switch err := r.run.Expander.Orphan(ctx, r.step.Cluster, *sts); {
 	case errors.Is(err, ErrConflict):
 		reread, readErr := r.run.observeAll(ctx, []string{r.step.Cluster})
 		if readErr != nil {

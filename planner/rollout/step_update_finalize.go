@@ -18,7 +18,7 @@ func (f finalizeUpgradeStep) isAlreadyDone(ctx context.Context) (bool, string) {
 	}
 	want := f.step.Payload.Version
 	switch version, _ := f.queryVersion(ctx, v, f.run.Profile.Upgrade.Finalization.Version); {
-	case f.step.Payload.Asked:
+	case f.step.Payload.IsRequested:
 		return version == want, "the data version is already " + want
 	case version != want && f.isManualFinalization(ctx, v):
 		f.emitManualFinalizationNote()
@@ -55,7 +55,7 @@ func (f finalizeUpgradeStep) verifyStep(ctx context.Context) error {
 		return err
 	}
 	manual := f.isManualFinalization(ctx, v)
-	if manual && !f.step.Payload.Asked {
+	if manual && !f.step.Payload.IsRequested {
 		f.emitManualFinalizationNote()
 		return f.databaseClient().recordUpgrade(ctx, nil)
 	}

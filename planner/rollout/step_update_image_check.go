@@ -49,7 +49,7 @@ func (c checkImageStep) performStep(ctx context.Context) error {
 		return err
 	}
 	host := c.databaseClient().declaredHost(regions.ReplicaID{Cluster: cluster, Pool: c.step.Payload.Pool})
-	hook := check.Run.WithPlaceholders(profiles.PlaceholderBootstrap, strconv.FormatBool(c.step.Payload.Founds))
+	hook := check.Run.WithPlaceholders(profiles.PlaceholderBootstrap, strconv.FormatBool(c.step.Payload.Bootstraps))
 	argv, err := dbconfig.WithDesired(hook, c.run.Topology).CommandFor(host, c.run.Profile.SeedPort, current)
 	if err != nil {
 		return err

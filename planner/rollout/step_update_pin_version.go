@@ -62,7 +62,7 @@ func (h pinDataVersionStep) isAlreadyDone(ctx context.Context) (bool, string) {
 
 func (h pinDataVersionStep) isRecordedEverywhere(v clusterSnapshot) bool {
 	for _, cluster := range h.run.activeClusters() {
-		if v.states[cluster].Record.Upgrade == nil {
+		if v.states[cluster].Stored.Upgrade == nil {
 			return false
 		}
 	}

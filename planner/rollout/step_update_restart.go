@@ -18,7 +18,7 @@ func (r restartReplicaStep) targetReplica() regions.ReplicaID { return r.step.Pa
 // describePendingRestart returns "" unless the replica still has the pod that is recorded for a restart. The state ConfigMap is not
 // watched, so this needs a fresh read.
 func (r restartReplicaStep) describePendingRestart(state regions.ClusterState, id regions.ReplicaID) string {
-	if pod := planner.FindPod(state, id); pod != nil && state.Record.Restart.NeedsRestart(*pod) {
+	if pod := planner.FindPod(state, id); pod != nil && state.Stored.Restart.NeedsRestart(*pod) {
 		return id.String() + ": pod has not been restarted yet"
 	}
 	return ""
@@ -101,10 +101,10 @@ func (r recordRestartsStep) performStep(ctx context.Context) error {
 	}
 	for _, cluster := range clusters {
 		pending := r.restartRecordFor(seen.states[cluster])
-		if pending == nil && seen.states[cluster].Record.Restart == nil {
+		if pending == nil && seen.states[cluster].Stored.Restart == nil {
 			continue
 		}
-		err := r.run.Records.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
+		err := r.run.State.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
 			if pending == nil || record.Restart == nil || record.Restart.Scope != pending.Scope {
 				record.Restart = pending // otherwise an earlier attempt or run has written it
 			}
@@ -145,7 +145,7 @@ func (r clearRestartsStep) performStep(ctx context.Context) error {
 	}
 	for _, state := range seen.sortedStates() {
 		for _, pod := range state.MemberPods() { // the plan may have left out a read replica
-			if state.Record.Restart.NeedsRestart(pod) {
+			if state.Stored.Restart.NeedsRestart(pod) {
 				return stalePlanError("pod " + pod.ID.String() + " appeared during this run and has not been restarted yet")
 			}
 		}
@@ -171,7 +171,7 @@ func (r clearRestartsStep) performStep(ctx context.Context) error {
 
 // updateRestartRecord does nothing if the cluster has no restart recorded.
 func (r clearRestartsStep) updateRestartRecord(ctx context.Context, cluster string, change func(*regions.StateConfigMap)) error {
-	err := r.run.Records.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
+	err := r.run.State.Update(ctx, cluster, func(record *regions.StateConfigMap) error {
 		if record.Restart == nil {
 			return errNoRestartRecorded
 		}

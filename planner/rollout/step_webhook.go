@@ -51,7 +51,7 @@ func (s webhookStep) waitUntilCalled(ctx context.Context) error {
 				return nil, err
 			}
 			reason := cmp.Or(server.Problem.AppendTo(server.NotReadyReason()), drains.DownReason(state.Webhook, s.run.Now()))
-			if len(s.run.plan.UnavailableClusters())+len(s.run.plan.Leavers) == 0 {
+			if len(s.run.plan.UnavailableClusters())+len(s.run.plan.RemovedClusters) == 0 {
 				reason = cmp.Or(reason, texts.SafeLine(state.Webhook.Report.Problem))
 			}
 			if reason == "" {

@@ -74,7 +74,7 @@ func requireStatefulSet(v clusterSnapshot, cluster, pool string) (*regions.State
 
 // recordPartitionReleased records whether a pool's partition is released or pinned.
 func (p statefulSetClient) recordPartitionReleased(ctx context.Context, pool string, released bool) error {
-	err := p.run.Records.Update(ctx, p.step.Cluster, func(r *regions.StateConfigMap) error {
+	err := p.run.State.Update(ctx, p.step.Cluster, func(r *regions.StateConfigMap) error {
 		pools := slices.DeleteFunc(slices.Clone(r.Database.Released), func(name string) bool { return name == pool })
 		if released {
 			pools = append(pools, pool)

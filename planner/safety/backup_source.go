@@ -49,7 +49,7 @@ func ActiveClusters(states []regions.ClusterState) []regions.ClusterState {
 	tombstones := regions.RecordedTombstones(states)
 	return lists.Filter(states, func(s regions.ClusterState) bool {
 		_, removed := tombstones.Find(s)
-		return !removed && (s.Record.Restore == nil || s.Record.Restore.Phase != regions.RestoreFenced)
+		return !removed && (s.Stored.Restore == nil || s.Stored.Restore.Phase != regions.RestoreFenced)
 	})
 }
 
@@ -115,7 +115,7 @@ func (c BackupCandidates) Choose() (BackupSource, error) {
 		return BackupSource{}, noRespondingMemberError("no voting member responds", c.reports)
 	}
 	best := slices.MaxFunc(members, func(a, b regions.ReplicaReport) int { return cmp.Compare(a.Revision, b.Revision) })
-	if at := slices.IndexFunc(members, func(r regions.ReplicaReport) bool { return r.Serves }); at >= 0 {
+	if at := slices.IndexFunc(members, func(r regions.ReplicaReport) bool { return r.HasQuorumRead }); at >= 0 {
 		best = members[at]
 	}
 	source := newBackupSource(best)
@@ -144,7 +144,7 @@ func (c BackupCandidates) Use(id regions.ReplicaID) (BackupSource, error) {
 
 func newBackupSource(r regions.ReplicaReport) BackupSource {
 	source := BackupSource{ReplicaReport: r, IsAuthoritative: true}
-	if !r.Serves {
+	if !r.HasQuorumRead {
 		source.Warnings = []string{fmt.Sprintf("%s could not confirm a quorum, so its snapshot may lack writes that other members have "+
 			"acknowledged. This backup does not satisfy rollout.requireBackup", r.Replica)}
 	}

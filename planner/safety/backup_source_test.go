@@ -43,11 +43,11 @@ func newBackupFixture(t *regions.Topology) *backupFixture {
 		members, uids[r.ID.Cluster] = append(members, regions.DatabaseMember{ID: r.ID.Cluster, Replica: r.ID, Started: true}), r.ID.Cluster
 	}
 	for _, m := range members {
-		f.states = append(f.states, regions.ClusterState{Cluster: m.ID, Record: regions.StateConfigMap{
+		f.states = append(f.states, regions.ClusterState{Cluster: m.ID, Stored: regions.StateConfigMap{
 			Exists: true, Clusters: uids, Database: regions.DatabaseRecord{ClusterID: "one"},
 		}})
 		f.reports = append(f.reports, regions.ReplicaReport{
-			Replica: m.Replica, Serves: true, DatabaseID: "one", Revision: 5, Members: members,
+			Replica: m.Replica, HasQuorumRead: true, DatabaseID: "one", Revision: 5, Members: members,
 		})
 	}
 	return f
@@ -55,7 +55,7 @@ func newBackupFixture(t *regions.Topology) *backupFixture {
 
 func (f *backupFixture) loseQuorum() {
 	for i := range f.reports {
-		f.reports[i].Serves, f.reports[i].NoLeader = false, true
+		f.reports[i].HasQuorumRead, f.reports[i].NoLeader = false, true
 	}
 }
 
@@ -67,10 +67,10 @@ func (f *backupFixture) forceNewCluster(at int, databaseID string) {
 // recoverOntoLast rebuilds the database in the last cluster. The other two keep running the previous one.
 func (f *backupFixture) recoverOntoLast() {
 	f.forceNewCluster(2, "two")
-	f.states[2].Record.Database.ClusterID = "two"
+	f.states[2].Stored.Database.ClusterID = "two"
 	for _, lost := range f.states[:2] {
 		tombstone := regions.Tombstone{Name: lost.Cluster, Region: "r", Namespace: "n"}
-		f.states[2].Record.Tombstones = f.states[2].Record.Tombstones.With(tombstone)
+		f.states[2].Stored.Tombstones = f.states[2].Stored.Tombstones.With(tombstone)
 	}
 }
 
@@ -86,7 +86,7 @@ func TestBackupSourceSelection(t *testing.T) {
 	}{
 		"healthy":          {change: func(*backupFixture) {}, want: "eu1"},
 		"chosen":           {change: func(*backupFixture) {}, from: "ap1", want: "ap1"},
-		"first is cut off": {change: func(f *backupFixture) { f.reports[0].Serves, f.reports[0].Revision = false, 9 }, want: "us1"},
+		"first is cut off": {change: func(f *backupFixture) { f.reports[0].HasQuorumRead, f.reports[0].Revision = false, 9 }, want: "us1"},
 		"no quorum":        {change: func(f *backupFixture) { f.loseQuorum(); f.reports[1].Revision = 9 }, want: "us1", warnings: 1},
 		"learner is ahead": {change: func(f *backupFixture) {
 			f.loseQuorum()
@@ -95,7 +95,7 @@ func TestBackupSourceSelection(t *testing.T) {
 		"only another database has a quorum": {change: func(f *backupFixture) {
 			f.loseQuorum()
 			f.forceNewCluster(0, "two")
-			f.reports[0].Serves = true
+			f.reports[0].HasQuorumRead = true
 		}, want: "us1", warnings: 2},
 		"only another database responds": {change: func(f *backupFixture) {
 			f.forceNewCluster(0, "two")
@@ -109,9 +109,9 @@ func TestBackupSourceSelection(t *testing.T) {
 			change: func(f *backupFixture) { f.forceNewCluster(0, "one") }, from: "us1", want: "us1", warnings: 1, unrecorded: true,
 		},
 		"recorded IDs are tied": {change: func(f *backupFixture) {
-			f.states, f.reports, f.states[0].Record.Database.ClusterID = f.states[:2], f.reports[:2], "two"
+			f.states, f.reports, f.states[0].Stored.Database.ClusterID = f.states[:2], f.reports[:2], "two"
 		}, want: refused},
-		"one forged ID":                {change: func(f *backupFixture) { f.states[0].Record.Database.ClusterID = "two" }, want: "eu1"},
+		"one forged ID":                {change: func(f *backupFixture) { f.states[0].Stored.Database.ClusterID = "two" }, want: "eu1"},
 		"tombstoned clusters returned": {change: (*backupFixture).recoverOntoLast, want: "ap1", warnings: 2},
 		"tombstoned, chosen":           {change: (*backupFixture).recoverOntoLast, from: "eu1", want: "eu1", warnings: 1, unrecorded: true},
 		"no member responds": {change: func(f *backupFixture) {

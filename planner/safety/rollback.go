@@ -86,7 +86,7 @@ const hintReviewRollback = "run `quorate rollback` to review and approve the pla
 
 // CheckAutoRollbackPlan rejects an automatic rollback that needs a review. Removing replicas does, because it is irreversible.
 func CheckAutoRollbackPlan(current *regions.Topology, plan *planner.Plan) error {
-	if plan.Summary.Removed+len(plan.Leavers) == 0 {
+	if plan.Summary.Removed+len(plan.RemovedClusters) == 0 {
 		return CheckUnreviewedProfile(current, plan)
 	}
 	return &Error{
@@ -112,13 +112,13 @@ func VotingClusters(t *regions.Topology, excludedRegions []string) regions.State
 // FindInterruptedRollback returns the unfinished rollback of an earlier run with the same pod templates, if rollout.onFailure requests
 // rollbacks, or nil.
 func FindInterruptedRollback(in planner.Input) *regions.RollbackTarget {
-	if in.Again || in.ChangesTombstones() || len(in.ListedTombstones()) > 0 ||
+	if in.Reapply || in.ChangesTombstones() || len(in.ListedTombstones()) > 0 ||
 		in.Topology.Spec.Rollout.OnFailure != regions.OnFailureRollback {
 		return nil
 	}
-	states, votes := planner.ReachableStates(in.Observed), VotingClusters(in.Topology, in.Without)
+	states, votes := planner.ReachableStates(in.Observed), VotingClusters(in.Topology, in.ExcludedRegions)
 	run := votes.FindRollbackOf(states, planner.RollbackDigest(in.Topology, in.Desired), in.Now)
-	if run == nil || run.Doubt != "" || run.Outcome == regions.OutcomeDone {
+	if run == nil || run.Unconfirmed != "" || run.Outcome == regions.OutcomeDone {
 		return nil
 	}
 	target, err := votes.FindRollbackTarget(states, "", in.Now, load.ParseRecorded)

@@ -39,7 +39,7 @@ func TestAutomaticRollbackRemovesNoMembers(t *testing.T) {
 	check := func(plan planner.Plan) error { return CheckAutoRollbackPlan(&regions.Topology{}, &plan) }
 	assert.NilError(t, check(planner.Plan{Summary: planner.Summary{Disruptive: 3, Added: 1}}))
 	assert.Assert(t, check(planner.Plan{Summary: planner.Summary{Removed: 1}}) != nil)
-	assert.Assert(t, check(planner.Plan{Leavers: []planner.RemovedClusterView{{Name: "use1"}}}) != nil)
+	assert.Assert(t, check(planner.Plan{RemovedClusters: []planner.RemovedClusterView{{Name: "use1"}}}) != nil)
 }
 
 func TestUnattendedRollbackApprovesNoOtherProfile(t *testing.T) {

@@ -135,7 +135,7 @@ const placementUnknown = "the database could not be queried for the placement of
 // toleranceRules compare the fault tolerance with the goal.
 func (f SurvivalFacts) toleranceRules() []checkRule {
 	isPlacementUnknown := slices.ContainsFunc(f.Replication, func(r regions.ReplicationRule) bool {
-		return r.Placing != nil && r.Placing.Unknown
+		return r.Placement != nil && r.Placement.Unknown
 	})
 	shortfall := "the database " + f.Optimistic.String()
 	if f.Missing != "" {
@@ -236,7 +236,7 @@ func InferWaitReason(t *regions.Topology, states []regions.ClusterState, r regio
 	switch {
 	case regions.ActivePause(states) != nil:
 		return WaitResume
-	case r.TakesBack != "" || region == "":
+	case r.Reverts != "" || region == "":
 		return ""
 	case slices.Contains(t.Spec.Rollout.Approve, region) && !regions.IsRegionApproved(states, region, r.ID):
 		return WaitApproval

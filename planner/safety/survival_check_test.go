@@ -24,7 +24,9 @@ func healthyMembers(t *testing.T) ToleranceInput {
 
 func TestSurvivalCheck(t *testing.T) {
 	t.Parallel()
-	cutOff := func(in *ToleranceInput, _ *SurvivalFacts) { in.Reports[0].Serves, in.Reports[0].NoLeader = false, true }
+	cutOff := func(in *ToleranceInput, _ *SurvivalFacts) {
+		in.Reports[0].HasQuorumRead, in.Reports[0].NoLeader = false, true
+	}
 	unqueried := func(in *ToleranceInput, _ *SurvivalFacts) {
 		in.Reports[0] = regions.ReplicaReport{Replica: in.Reports[0].Replica, Unqueried: true}
 	}

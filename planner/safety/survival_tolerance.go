@@ -79,7 +79,7 @@ func AssessTolerance(in ToleranceInput) Tolerance {
 	case in.Evidence[evidence.Replication].Status == evidence.Failed && !hasConfirmedVoters:
 		t.Missing, t.Optimistic = evidence.Replication, bestTolerance(members, down)
 		t.Observed = withoutFailures(t.Observed, regions.FailureKinds()...)
-		t.Observed.Slack = min(t.Observed.Slack, 0)
+		t.Observed.QuorumMargin = min(t.Observed.QuorumMargin, 0)
 	case in.Evidence[evidence.Placement].Status == evidence.Failed && t.Optimistic.Survives[regions.FailureRegion]:
 		t.Missing, t.Observed = evidence.Placement, withoutFailures(t.Observed, regions.FailureRegion)
 	}
@@ -106,7 +106,7 @@ func bestTolerance(members regions.Membership, down []regions.ReplicaID) regions
 	for voters := 3; voters <= min(len(members.Layout.Members), maxPlausibleVoters); voters += 2 {
 		members.Layout.Replication = []regions.ReplicationRule{{Voters: voters}}
 		t := members.FaultTolerance(down...)
-		best.Slack = max(best.Slack, t.Slack)
+		best.QuorumMargin = max(best.QuorumMargin, t.QuorumMargin)
 		for failure, survives := range t.Survives {
 			best.Survives[failure] = best.Survives[failure] || survives
 		}

@@ -81,8 +81,9 @@ func (f *Simulator) ensureCAs(generation int) (err error) {
 	return err
 }
 
-// Shown reports whether a replica presents its certificates. Without cert-manager, simulated replicas load new ones immediately.
-func (p certificatesPort) Shown(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
+// PresentsCertificate reports whether a replica presents its certificates. Without cert-manager, simulated replicas load new ones
+// immediately.
+func (p certificatesPort) PresentsCertificate(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
 	presents := false
 	p.sim.readLocked(func() {
 		pod := p.sim.clusters[id.Cluster].pods[id.Pod()]

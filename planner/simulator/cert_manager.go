@@ -69,8 +69,8 @@ func (c *fakeCluster) withIssuedCertificates(state *regions.CertificatesState) *
 	if state != nil {
 		out = *state
 	}
-	if out.Brought, out.HandedOn = c.issued, state != nil; c.issuer == nil {
-		out.Brought = &regions.CertificatesState{} // nothing is issued yet
+	if out.Provided, out.HandedOn = c.issued, state != nil; c.issuer == nil {
+		out.Provided = &regions.CertificatesState{} // nothing is issued yet
 	}
 	return &out
 }
@@ -80,8 +80,8 @@ func (p certificatesPort) Trust(ctx context.Context, cluster string, state regio
 	return p.writeCertificates(ctx, cluster, "trust", state)
 }
 
-// HandOn distributes the issued certificates to the replicas.
-func (p certificatesPort) HandOn(ctx context.Context, cluster string, state regions.CertificatesState) error {
+// Distribute distributes the issued certificates to the replicas.
+func (p certificatesPort) Distribute(ctx context.Context, cluster string, state regions.CertificatesState) error {
 	return p.writeCertificates(ctx, cluster, "certificates", state)
 }
 
@@ -176,8 +176,8 @@ func (f *Simulator) checkMutualTrust(changed string) {
 	}
 }
 
-// Arrived reports whether the CA bundle has reached a pod.
-func (p certificatesPort) Arrived(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
+// HasCABundle reports whether the CA bundle has reached a pod.
+func (p certificatesPort) HasCABundle(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
 	if !p.sim.topology.UsesCertManager() { // the simulator delays only the files from cert-manager
 		return true, nil
 	}

@@ -42,7 +42,7 @@ func obstacles() []obstacle {
 		{"lost node with a local volume", func(f *testSimulator, _ testTopology) { f.loseNode(replicaIn("north", 0), true) }},
 		{"unfinished replacement", func(f *testSimulator, w testTopology) {
 			killed := f.prepareReplace(w, replicaIn("north", 0), "killed")
-			f.runAndCrashWhen(killed, func() bool { return len(f.clusters["north"].stateConfigMap.Moves) > 0 })
+			f.runAndCrashWhen(killed, func() bool { return len(f.clusters["north"].stateConfigMap.MembershipChanges) > 0 })
 			time.Sleep(2 * defaultLeaseTTL)
 		}},
 	}

@@ -170,7 +170,7 @@ func (s hazardScene) failQuery(kind evidence.Kind) bool {
 	case evidence.RemovalDryRun:
 		queries = append(queries, p.Members.PreRemove.WithArgument(p.Members.Checks.DryRun))
 	case evidence.StateKeys:
-		s.editState(func(state *regions.ClusterState) { state.Record.Damaged = []string{"control.json"} })
+		s.editState(func(state *regions.ClusterState) { state.Stored.Damaged = []string{"control.json"} })
 		return true
 	}
 	s.sim.failCommands(queries...)
@@ -210,9 +210,9 @@ func withoutDisruption(s hazardScene) string {
 
 func recordUnknownCluster(s hazardScene) {
 	s.editState(func(state *regions.ClusterState) {
-		state.Record.Clusters = maps.Clone(state.Record.Clusters)
-		if len(state.Record.Clusters) > 0 {
-			state.Record.Clusters["added"] = "uid-added"
+		state.Stored.Clusters = maps.Clone(state.Stored.Clusters)
+		if len(state.Stored.Clusters) > 0 {
+			state.Stored.Clusters["added"] = "uid-added"
 		}
 	})
 }
@@ -236,11 +236,12 @@ func hazardsByCheck() map[string]hazard {
 		}},
 		"pause": {waits: true, introduce: func(s hazardScene) {
 			pause := &regions.Pause{On: true, By: "another operator", At: time.Now()}
-			s.editState(func(state *regions.ClusterState) { state.Record.Control.Pause = pause })
+			s.editState(func(state *regions.ClusterState) { state.Stored.Control.Pause = pause })
 		}},
 		"membership-change": {introduce: func(s hazardScene) {
 			s.editState(func(state *regions.ClusterState) {
-				state.Record.Moves = []regions.MembershipChange{{Replica: replicaIn(state.Cluster, 0), Kind: regions.MemberJoining}}
+				state.Stored.MembershipChanges = []regions.MembershipChange{{Replica: replicaIn(state.Cluster, 0),
+					Kind: regions.MemberJoining}}
 			})
 		}},
 		"dropped-clusters": {introduce: recordUnknownCluster},
@@ -259,11 +260,11 @@ func hazardsByCheck() map[string]hazard {
 		"manifests": {introduce: func(s hazardScene) {
 			s.editState(func(state *regions.ClusterState) {
 				dropped := regions.ObjectRef{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: "bank", Name: "added"}
-				state.Record.Inventory = append(slices.Clone(state.Record.Inventory), dropped)
+				state.Stored.Inventory = append(slices.Clone(state.Stored.Inventory), dropped)
 			})
 		}},
 		"dns": {introduce: func(s hazardScene) {
-			s.editState(func(state *regions.ClusterState) { state.Record.Database.Zone = "other.example.com" })
+			s.editState(func(state *regions.ClusterState) { state.Stored.Database.Zone = "other.example.com" })
 		}},
 		"certificates": {
 			introduce: func(s hazardScene) {
@@ -294,11 +295,12 @@ func hazardsByCheck() map[string]hazard {
 		"volume-expansion": {
 			introduce: func(s hazardScene) {
 				s.editInput(func(in *planner.Input) {
-					in.Offers = map[string]regions.ExpansionPrecheck{"east": {Problem: "timed out"}}
+					in.ExpansionPrechecks = map[string]regions.ExpansionPrecheck{"east": {Problem: "timed out"}}
 				})
 			},
 			impossible: func(s hazardScene) string {
-				return unless(s.plan.HasStep(func(t planner.Traits) bool { return t.Resizes }) && !s.input.NewDisks, "no PVC is expanded")
+				return unless(s.plan.HasStep(func(t planner.Traits) bool { return t.Resizes }) &&
+					!s.input.NewVolumesOnly, "no PVC is expanded")
 			},
 		},
 		"upgrade-path": {
@@ -341,7 +343,7 @@ func hazardsByCheck() map[string]hazard {
 				})
 			},
 			impossible: func(s hazardScene) string {
-				first := slices.IndexFunc(s.protectedSteps(), func(step planner.Step) bool { return !step.Traits().Gate })
+				first := slices.IndexFunc(s.protectedSteps(), func(step planner.Step) bool { return !step.Traits().IsHealthCheck })
 				return cmp.Or(withoutDisruption(s), unless(len(s.plan.Down) == 0 && first >= 0 && s.protectedSteps()[first].Disruptive() &&
 					!s.work.Topology.IsReadPool(s.disruptedHealthyReplicas()[0].Pool), "the plan first starts other replicas"))
 			},
@@ -367,9 +369,9 @@ func hazardsByCheck() map[string]hazard {
 					in.Desired = withEditedDesiredTemplates(in.Desired, func(spec, _ map[string]any) {
 						spec["volumes"] = []any{map[string]any{"name": "own", "secret": map[string]any{"secretName": "own"}}}
 					})
-					in.OwnSecrets.Exist = map[string]map[string]bool{}
+					in.UserSecrets.Exist = map[string]map[string]bool{}
 					for cluster, names := range planner.SecretsToCheck(*in) {
-						in.OwnSecrets.Exist[cluster] = map[string]bool{names[0]: false}
+						in.UserSecrets.Exist[cluster] = map[string]bool{names[0]: false}
 					}
 				})
 			},
@@ -434,7 +436,11 @@ func hazardsByCheck() map[string]hazard {
 		"capacity": {
 			introduce: func(s hazardScene) {
 				s.editInput(func(in *planner.Input) {
-					in.Room.Disks = lists.Map(in.Room.Disks, func(d dboutput.Disk) dboutput.Disk { d.Free, d.Busy = 0, new(1.0); return d })
+					in.Headroom.Disks = lists.Map(in.Headroom.Disks, func(d dboutput.Disk) dboutput.Disk {
+						d.Free, d.Busy = 0,
+							new(1.0)
+						return d
+					})
 				})
 			},
 			impossible: func(s hazardScene) string {
@@ -485,7 +491,7 @@ func hazardsByCheck() map[string]hazard {
 				s.editState(func(state *regions.ClusterState) {
 					if state.Certificates != nil {
 						state.Certificates = new(*state.Certificates)
-						state.Certificates.Gone = true
+						state.Certificates.IsMissing = true
 					}
 				})
 			},
@@ -495,23 +501,25 @@ func hazardsByCheck() map[string]hazard {
 		},
 		"volume-retention": {
 			introduce: func(s hazardScene) {
-				s.editStatefulSets(func(sts *regions.StatefulSetState) { sts.DropsClaims, sts.TakesClaims = true, true })
+				s.editStatefulSets(func(sts *regions.StatefulSetState) { sts.DropsPVCs, sts.TakesPVCs = true, true })
 			},
 		},
 		"volume-at-risk": {
 			introduce: func(s hazardScene) {
 				s.editState(func(state *regions.ClusterState) {
-					state.Claims = lists.Map(state.Claims, func(c regions.PVCState) regions.PVCState { c.Terminating = true; return c })
+					state.PVCs = lists.Map(state.PVCs, func(c regions.PVCState) regions.PVCState { c.Terminating = true; return c })
 				})
 			},
 			impossible: func(s hazardScene) string {
-				isReplacement := s.plan.HasStep(func(t planner.Traits) bool { return t.News == regions.ChangeReplaced })
+				isReplacement := s.plan.HasStep(func(t planner.Traits) bool { return t.HistoryChange == regions.ChangeReplaced })
 				return unless(!isReplacement, "the volume is replaced anyway") + withoutDisruption(s)
 			},
 		},
 		"backup": {introduce: func(s hazardScene) {
 			s.editSpec(func(spec *regions.Spec) { spec.Rollout.RequireBackup = "24h" })
-			s.editInput(func(in *planner.Input) { in.Backup = planner.Backup{Asked: true, Ended: in.Now.Add(-25 * time.Hour)} })
+			s.editInput(func(in *planner.Input) {
+				in.Backup = planner.Backup{WasQueried: true, Finished: in.Now.Add(-25 * time.Hour)}
+			})
 		}},
 		"schedulability": {
 			waits: true,
@@ -544,7 +552,7 @@ func hazardsByCheck() map[string]hazard {
 		"tombstones": {introduce: func(s hazardScene) {
 			s.editInput(func(in *planner.Input) {
 				in.Tombstoned = lists.Map(in.Tombstoned, func(c planner.TombstonedCluster) planner.TombstonedCluster {
-					c.Reports = []regions.ReplicaReport{{Replica: replicaIn(c.Name, 0), Serves: true, HasLeader: true}}
+					c.Reports = []regions.ReplicaReport{{Replica: replicaIn(c.Name, 0), HasQuorumRead: true, HasLeader: true}}
 					return c
 				})
 			})
@@ -554,7 +562,8 @@ func hazardsByCheck() map[string]hazard {
 			introduce: func(s hazardScene) {
 				s.editInput(func(in *planner.Input) {
 					in.Reports = lists.Map([]string{"east", "west"}, func(cluster string) regions.ReplicaReport {
-						return regions.ReplicaReport{Replica: replicaIn(cluster, 0), Serves: true, HasLeader: true, DatabaseID: cluster}
+						return regions.ReplicaReport{Replica: replicaIn(cluster, 0), HasQuorumRead: true, HasLeader: true,
+							DatabaseID: cluster}
 					})
 				})
 			},
@@ -564,13 +573,13 @@ func hazardsByCheck() map[string]hazard {
 		},
 		"unfinished-restore": {introduce: func(s hazardScene) {
 			s.editState(func(state *regions.ClusterState) {
-				state.Record.Restore = &regions.RestoreRecord{ID: "other", Phase: regions.RestoreSwitching}
+				state.Stored.Restore = &regions.RestoreRecord{ID: "other", Phase: regions.RestoreSwitching}
 			})
 		}},
 		"voting-change": {
 			introduce: func(s hazardScene) {
 				s.editState(func(state *regions.ClusterState) {
-					state.Record.NonVoting = regions.NonVotingPools{s.work.Topology.Replicas()[0].ID.Pool}
+					state.Stored.NonVoting = regions.NonVotingPools{s.work.Topology.Replicas()[0].ID.Pool}
 				})
 			},
 			impossible: func(s hazardScene) string {

@@ -135,7 +135,8 @@ func (c checkTrial) String() string {
 // listTrials returns the trials for every check that applies to a plan.
 func listTrials(c *preparedRun) (out []checkTrial) {
 	waitsForResume := c.plan.Recovery == nil && len(c.plan.Steps) > 0 && !slices.ContainsFunc(c.plan.Steps, planner.Step.StopsOnPause) &&
-		!c.plan.HasStep(func(t planner.Traits) bool { return t.Calm }) && slices.ContainsFunc(c.plan.Steps, planner.Step.Disruptive)
+		!c.plan.HasStep(func(t planner.Traits) bool { return t.IsPlannedOutage }) &&
+		slices.ContainsFunc(c.plan.Steps, planner.Step.Disruptive)
 	for _, check := range planner.AppliedChecks(c.input, c.plan) {
 		moments := []hazardMoment{atThePrompt}
 		if check.BeforeStep {
@@ -283,7 +284,7 @@ func (s hazardScene) forbiddenSteps(trial checkTrial) []string {
 		switch {
 		case slices.Contains([]string{"needed-replica", "last-copy", "archive-gap"}, trial.check):
 			return false
-		case trial.hiddenBy != "" && (isDown || step.Payload.Missing || step.Payload.Together || len(step.Payload.Leavers) > 0):
+		case trial.hiddenBy != "" && (isDown || step.Payload.Missing || step.Payload.Together || len(step.Payload.RemovedClusters) > 0):
 			return true
 		case trial.hiddenBy == evidence.Identities:
 			return !step.Disruptive() && t.Replicas != planner.EffectChangesMembership
@@ -319,7 +320,7 @@ func (s hazardScene) assertFreshPlanIsStopped(trial checkTrial, h hazard) {
 	if trial.check == "backup" && fresh.DefaultsDeferredBy() != "" {
 		return // a missing backup defers the restart for a changed default
 	}
-	isOptional := func(step planner.Step) bool { return step.Kind == planner.KindSwitchover && !step.Payload.Asked }
+	isOptional := func(step planner.Step) bool { return step.Kind == planner.KindSwitchover && !step.Payload.IsRequested }
 	if protected := s.protectedSteps(); len(protected) == 1 && isOptional(protected[0]) && !slices.ContainsFunc(fresh.Steps, isOptional) {
 		return // the plan skips the move
 	}

@@ -265,7 +265,7 @@ func drillCases() []commandCase {
 			in := f.observeInput(w, id)
 			lost := planner.Drill{
 				What: "region r-east", Fault: planner.FaultStop, Replicas: replicasInRegion(in, "r-east"), Before: time.Minute,
-				Hold: 5 * time.Minute, After: time.Minute,
+				Duration: 5 * time.Minute, After: time.Minute,
 			}
 			return f.preparePlan(in, planner.BuildDrill(in, lost), id)
 		})},

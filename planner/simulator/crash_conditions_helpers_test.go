@@ -108,7 +108,7 @@ func (f *testSimulator) recordCompletedCheck(steps map[string]planner.Step, e ro
 // wrapPorts adds the wrappers that record conditions and take over Leases, if they are enabled.
 func (f *testSimulator) wrapPorts(p rollout.Ports) rollout.Ports {
 	if f.conditions != nil {
-		p.Authority, p.Certificates = recordingDNSPort{p.Authority, f}, recordingCertificatesPort{p.Certificates, f}
+		p.DNS, p.Certificates = recordingDNSPort{p.DNS, f}, recordingCertificatesPort{p.Certificates, f}
 	}
 	if f.takeOverLeases {
 		p.Leases = noWaitLeases{p.Leases, f}
@@ -160,8 +160,8 @@ func (a recordingDNSPort) Lookup(ctx context.Context, name string) ([]string, er
 	return answer, nil
 }
 
-func (a recordingDNSPort) Answers(ctx context.Context, cluster string) error {
-	err := a.DNSServers.Answers(ctx, cluster)
+func (a recordingDNSPort) CheckServers(ctx context.Context, cluster string) error {
+	err := a.DNSServers.CheckServers(ctx, cluster)
 	if err == nil {
 		a.f.mutateLocked(func() { a.f.conditions.recordCondition(0, "the name server of %s answers", cluster) })
 	}
@@ -173,8 +173,9 @@ type recordingCertificatesPort struct {
 	f *testSimulator
 }
 
-func (c recordingCertificatesPort) Shown(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
-	shown, err := c.CertificateIssuer.Shown(ctx, id, state)
+func (c recordingCertificatesPort) PresentsCertificate(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool,
+	error) {
+	shown, err := c.CertificateIssuer.PresentsCertificate(ctx, id, state)
 	if shown && err == nil {
 		c.f.mutateLocked(func() {
 			before := ""

@@ -181,7 +181,7 @@ func withoutUnsimulatedSteps(plan *planner.Plan) *planner.Plan {
 	out := *plan
 	out.Steps = slices.Clone(plan.Steps)
 	for i, step := range out.Steps {
-		if step.Traits().Tunes {
+		if step.Traits().ManagesDatabase {
 			out.Steps[i] = planner.Step{ID: step.ID, Kind: planner.KindWait, Needs: step.Needs, Summary: step.Summary + " (not simulated)"}
 		}
 	}

@@ -42,7 +42,7 @@ func (c *fakeCluster) dnsServerState() *regions.DNSServerState {
 		return nil
 	}
 	a := c.dnsServer
-	state := &regions.DNSServerState{Account: a.account, Exists: a.account != "", Seen: true, Wanted: 2, Updated: 2, Total: 2}
+	state := &regions.DNSServerState{Account: a.account, Exists: a.account != "", Seen: true, Desired: 2, Updated: 2, Total: 2}
 	if a.ready {
 		state.Ready = 2
 	}
@@ -93,8 +93,8 @@ func (p dnsCredentialsPort) Issue(ctx context.Context, cluster string, peers []s
 	}))
 }
 
-// Answers queries a cluster's DNS server, which must have read every cluster.
-func (r *simulatedRun) Answers(ctx context.Context, cluster string) error {
+// CheckServers queries a cluster's DNS server, which must have read every cluster.
+func (r *simulatedRun) CheckServers(ctx context.Context, cluster string) error {
 	if err := r.sim.sleepUnlocked(ctx, time.Millisecond); err != nil {
 		return err
 	}

@@ -91,7 +91,7 @@ func (b simulatedBudget) request(ctx context.Context, handle func()) (err error)
 	return err
 }
 
-func (b simulatedBudget) Hold(ctx context.Context, _ string) error {
+func (b simulatedBudget) Block(ctx context.Context, _ string) error {
 	return b.request(ctx, func() { b.d.holds[[2]string{b.cluster, b.holder}] = b.d.now().Add(evictionBlockDuration) })
 }
 
@@ -125,7 +125,7 @@ type drainHolds struct {
 	r *simulatedRun
 }
 
-func (h drainHolds) Hold(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
+func (h drainHolds) Block(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
 	return nil, h.r.sendWrite(ctx, h.d.clusters[cluster], "refuse-evictions", func() error {
 		h.d.holds[[2]string{cluster, drains.HolderDrain}] = h.d.now().Add(evictionBlockDuration)
 		return nil
@@ -151,7 +151,7 @@ func (q queriesInTurn) Exec(ctx context.Context, id regions.ReplicaID, argv []st
 }
 
 func (q queriesInTurn) Replan(ctx context.Context, plan *planner.Plan) (*planner.Plan, error) {
-	if plan.Promise.InForce {
+	if plan.Goal.Applies {
 		q.checkTurn()
 	}
 	return q.simulatedRun.Replan(ctx, plan)

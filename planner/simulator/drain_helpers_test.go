@@ -106,7 +106,7 @@ func (d *drainSimulator) newJudge(cluster string, p *webhookProcess) evictions.J
 	return evictions.Judge{
 		Cluster: cluster,
 		ReadRecord: func(ctx context.Context) (record regions.StateConfigMap, _ error) {
-			err := simulatedBudget{d: d, cluster: cluster}.request(ctx, func() { record = d.clusters[cluster].observedState().Record })
+			err := simulatedBudget{d: d, cluster: cluster}.request(ctx, func() { record = d.clusters[cluster].observedState().Stored })
 			return record, err
 		},
 		NewRunID: func() (id string, _ error) {

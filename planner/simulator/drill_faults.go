@@ -134,7 +134,7 @@ func (p faultsPort) Renew(ctx context.Context, cluster string) error {
 	})
 }
 
-func (p faultsPort) End(ctx context.Context, cluster string) error {
+func (p faultsPort) Revert(ctx context.Context, cluster string) error {
 	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "end-fault", func() error { c.revertFault(); return nil })
 }

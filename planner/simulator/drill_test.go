@@ -26,7 +26,7 @@ func installAndPlanDrill(t *testing.T, w testTopology, fault planner.Fault, loss
 	l, err := ParseFailure(in.Topology, loss)
 	assert.NilError(t, err)
 	plan := planner.BuildDrill(in, planner.Drill{
-		What: l.Title(), Fault: fault, Replicas: l.Replicas, Before: time.Minute, Hold: 5 * time.Minute, After: time.Minute,
+		What: l.Title(), Fault: fault, Replicas: l.Replicas, Before: time.Minute, Duration: 5 * time.Minute, After: time.Minute,
 	})
 	assert.Equal(t, len(plan.Refusals), 0, "%+v", plan.Refusals)
 	return f, in, plan

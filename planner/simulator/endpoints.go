@@ -68,9 +68,9 @@ func (c *fakeCluster) proxiesState() *regions.ProxiesState {
 	case c.proxyDeployment() == nil:
 		return &regions.ProxiesState{Pending: "the Deployment does not exist"}
 	case p.updating:
-		return &regions.ProxiesState{Exists: true, Wanted: 2, Ready: p.ready, Updating: true, Pending: "0 of 2 replicas are updated"}
+		return &regions.ProxiesState{Exists: true, Desired: 2, Ready: p.ready, Updating: true, Pending: "0 of 2 replicas are updated"}
 	default:
-		return &regions.ProxiesState{Exists: true, Wanted: 2, Ready: p.ready}
+		return &regions.ProxiesState{Exists: true, Desired: 2, Ready: p.ready}
 	}
 }
 

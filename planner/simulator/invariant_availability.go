@@ -83,7 +83,7 @@ func (f *Simulator) hadQuorumAtDecision() bool {
 func (r *simulatedRun) acceptsOutage() bool {
 	for id := range r.openSteps {
 		step, t := r.steps[id], r.steps[id].Traits()
-		destroysOrCleansUp := t.Erases || t.Replicas == planner.EffectStops && (t.Destroys || t.AsTheyWere)
+		destroysOrCleansUp := t.Erases || t.Replicas == planner.EffectStops && (t.Destroys || t.KeepsTemplate)
 		if destroysOrCleansUp || step.Payload.Fault == planner.FaultFullRestart || step.Payload.AcceptsOutage {
 			return true
 		}
@@ -101,12 +101,12 @@ func (r *simulatedRun) repairsSickPod(step planner.Step, id regions.ReplicaID) b
 // checkGoalWhileUpdating checks that a restart meets survive.whileUpdating, or as much of it as its step claims.
 func (r *simulatedRun) checkGoalWhileUpdating(step planner.Step, id regions.ReplicaID) {
 	f, target := r.sim, r.sim.database.members.byReplica(id)
-	if step.Exposure == nil || target == nil || !target.wasLive || r.repairsSickPod(step, id) {
+	if step.FaultTolerance == nil || target == nil || !target.wasLive || r.repairsSickPod(step, id) {
 		return
 	}
 	goal := f.topology.Spec.Survive.WhileUpdating
-	if !step.Exposure.Survives[goal] {
-		goal = step.Exposure.LargestTolerated()
+	if !step.FaultTolerance.Survives[goal] {
+		goal = step.FaultTolerance.LargestTolerated()
 	}
 	if goal == regions.FailureNone || !f.topology.Spec.Survive.WhileUpdating.Covers(goal) {
 		return

@@ -36,7 +36,8 @@ func (f *testSimulator) writeUnchecked(step planner.Step, write func(context.Con
 // stopClusterUnchecked scales a cluster to zero, as a step for which the planner has predicted an outage.
 func (f *testSimulator) stopClusterUnchecked(cluster string, isAccepted bool) (violations int) {
 	f.t.Helper()
-	step := planner.Step{ID: "leave", Kind: planner.KindEvacuate, Cluster: cluster, Exposure: &regions.FaultTolerance{Slack: -1}}
+	step := planner.Step{ID: "leave", Kind: planner.KindEvacuate, Cluster: cluster,
+		FaultTolerance: &regions.FaultTolerance{QuorumMargin: -1}}
 	step.Payload.AcceptsOutage = isAccepted
 	return f.writeUnchecked(step, func(ctx context.Context, r *simulatedRun) error {
 		s := f.clusters[cluster].statefulSets["bank"]
@@ -179,7 +180,7 @@ func TestJudgeChecksGoalWhileUpdating(t *testing.T) {
 			time.Sleep(time.Minute)
 			step := planner.Step{
 				ID: "restart", Kind: planner.KindRestart, Cluster: "east",
-				Exposure: &regions.FaultTolerance{Slack: 1, Survives: map[regions.Failure]bool{regions.FailureZone: true}},
+				FaultTolerance: &regions.FaultTolerance{QuorumMargin: 1, Survives: map[regions.Failure]bool{regions.FailureZone: true}},
 			}
 			assert.Equal(t, want, f.writeUnchecked(step, func(ctx context.Context, r *simulatedRun) error {
 				return podsPort{r}.Delete(ctx, "east", f.clusters["east"].pods["bank-0"].observedState())

@@ -241,7 +241,7 @@ func restartsDownReplica(step planner.Step, seenDown bool) bool {
 	// A snapshot omits the replicas of a deleted StatefulSet, so the plan determines whether the target was down.
 	wasDown := step.Traits().Orphans && step.Payload.Condition == planner.ConditionRunning
 	// Cancelling a removal restarts drained members, which hold no data.
-	cancels := step.Traits().News == regions.ChangeRemovalCancelled
+	cancels := step.Traits().HistoryChange == regions.ChangeRemovalCancelled
 	return (step.Traits().Named || cancels) && (wasDown || seenDown)
 }
 

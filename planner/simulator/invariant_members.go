@@ -38,7 +38,7 @@ func (r *simulatedRun) checkReplicaCountChange(s *fakeStatefulSet, replicas int)
 	for i := replicas; i < s.spec.replicas; i++ {
 		r.expectStop(s.replicaID(i))
 	}
-	if replicas >= s.spec.replicas || step.Traits().Calm { // an evacuated replica is still a member
+	if replicas >= s.spec.replicas || step.Traits().IsPlannedOutage { // an evacuated replica is still a member
 		return
 	}
 	if replicas < s.spec.replicas-1 && step.Payload.Tombstone == nil {
@@ -72,7 +72,7 @@ func (r *simulatedRun) checkScaleDown(id regions.ReplicaID, step planner.Step) {
 	if disk == nil {
 		return
 	}
-	if !disk.deleted && disk.reclaimPolicy != regions.ReclaimRetain && !step.Payload.LeaveClaims {
+	if !disk.deleted && disk.reclaimPolicy != regions.ReclaimRetain && !step.Payload.KeepPVCNames {
 		r.sim.reportViolation("%s was scaled down before its PV was retained", id)
 	}
 	disk.replicaRemoved = true

@@ -56,15 +56,15 @@ func TestMembershipInvariantViolationsAreDetected(t *testing.T) {
 	five := fiveMemberEtcd()
 	addCase(five, "while it was still member", func(r misbehavingRun) { r.scaleStatefulSet(1) })
 	addCase(five, "before its PV was retained", func(r misbehavingRun) {
-		_ = volumeRetainerPort{r.run}.GiveUp(r.t.Context(), "east",
+		_ = volumeRetainerPort{r.run}.DeletePVC(r.t.Context(), "east",
 			r.replicaVolume())
 	})
 	addCase(five, "an acknowledged write could be lost", func(r misbehavingRun) {
-		_ = volumeRetainerPort{r.run}.GiveUp(r.t.Context(), "east",
+		_ = volumeRetainerPort{r.run}.DeletePVC(r.t.Context(), "east",
 			r.replicaVolume())
 	})
 	addCase(five, "the claimRef of", func(r misbehavingRun) {
-		_ = volumeRetainerPort{r.run}.Keep(r.t.Context(), "east",
+		_ = volumeRetainerPort{r.run}.BindRetainedPVC(r.t.Context(), "east",
 			r.replicaVolume())
 	})
 	addCase(five, "the volume of a removed member", func(r misbehavingRun) { r.scaleStatefulSet(1); r.scaleStatefulSet(2) })

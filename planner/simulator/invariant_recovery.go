@@ -43,7 +43,7 @@ func namedVolumes(f *Simulator, clusters []string) []*fakePV {
 		for _, volume := range slices.Sorted(maps.Keys(c.pvs)) {
 			v := c.pvs[volume]
 			pvc := c.pvcs[v.claimName]
-			if !c.apiUnreachable && (pvc != nil && pvc.volume == v || v.claimUID == "" && v.claimName == v.retention.Claim) {
+			if !c.apiUnreachable && (pvc != nil && pvc.volume == v || v.claimUID == "" && v.claimName == v.retention.PVC) {
 				out = append(out, v)
 			}
 		}

@@ -198,10 +198,10 @@ func (c *fakeCluster) observedState() regions.ClusterState {
 	if c.sim.topology.HasDynamicMembership() {
 		state.MemberList = new(c.memberList)
 	}
-	state.Record, state.Authority, state.Certificates = c.stateConfigMap, c.dnsServerState(), c.withIssuedCertificates(c.certificates)
+	state.Stored, state.DNSServer, state.Certificates = c.stateConfigMap, c.dnsServerState(), c.withIssuedCertificates(c.certificates)
 	state.Proxies, state.Webhook = c.proxiesState(), c.webhookState()
 	if state.Certificates == nil && c.sim.topology.IssuesCertificates() && c.sim.hasIssuedCertificates() {
-		state.Certificates = &regions.CertificatesState{Gone: true}
+		state.Certificates = &regions.CertificatesState{IsMissing: true}
 	}
 	if state.Certificates == nil && c.sim.topology.Secure() && c.isSecretMounted(regions.CertificatesName(c.sim.topology.Metadata.Name)) {
 		state.Certificates = &regions.CertificatesState{OfOthers: true} // user-provided; their content is not simulated
@@ -231,7 +231,7 @@ func (c *fakeCluster) buildState() regions.ClusterState {
 		Cluster: c.name, Region: c.region, ServerVersion: "v1.37.2", UID: c.uid, Sandbox: true, Nodes: c.nodeStates(),
 		Namespace: c.clusterSpec().Namespace, NamespaceExists: c.namespaceExists, NamespaceTerminating: c.namespaceTerminating,
 		Pools: c.sim.topology.PoolNames(), ReadPool: c.sim.topology.ReadPool(),
-		Seen: map[string]string{"pods": v, "statefulsets": v}, Ending: slices.Sorted(maps.Keys(c.terminatingSets)),
+		Seen: map[string]string{"pods": v, "statefulsets": v}, Terminating: slices.Sorted(maps.Keys(c.terminatingSets)),
 	}
 	if state.ReadPool != "" && !slices.Contains(state.Pools, state.ReadPool) {
 		state.Pools = append(state.Pools, state.ReadPool)
@@ -242,7 +242,7 @@ func (c *fakeCluster) buildState() regions.ClusterState {
 	for _, name := range slices.Sorted(maps.Keys(c.orphanedRevisions)) {
 		state.LooseRevisions = append(state.LooseRevisions, c.orphanedRevisions[name]...)
 	}
-	state.Claims, state.Kept, state.LoadBalancers = c.pvcStates(), c.retainedPVCStates(), c.loadBalancerStates()
+	state.PVCs, state.RetainedPVCs, state.LoadBalancers = c.pvcStates(), c.retainedPVCStates(), c.loadBalancerStates()
 	state.Pods = slices.Grow(state.Pods, len(c.pods))
 	for _, p := range c.pods {
 		state.Pods = append(state.Pods, p.observedState())

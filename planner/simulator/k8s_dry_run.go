@@ -28,7 +28,7 @@ func (c *fakeCluster) dryRunApply(object map[string]any) regions.ObjectState {
 	state := regions.ObjectState{Ref: ref, After: object}
 	live := c.objects[ref]
 	if s := c.statefulSets[ref.Name]; ref.IsBuiltinKind("StatefulSet") && s != nil {
-		object = regions.WithLiveClaimMetadata(object, s.object)
+		object = regions.WithLivePVCMetadata(object, s.object)
 		live = withTemplateAndReplicas(s.object, s.spec.template, s.spec.replicas)
 		state.After = withTemplateAndReplicas(object, regions.WithQuantitiesOf(podTemplateOf(object), s.spec.template), s.spec.replicas)
 	} else if terminating := c.terminatingSets[ref.Name]; ref.IsBuiltinKind("StatefulSet") && terminating != nil {
@@ -37,7 +37,7 @@ func (c *fakeCluster) dryRunApply(object map[string]any) regions.ObjectState {
 		state.After["metadata"] = terminating["metadata"]
 	}
 	state.Live, state.Rejected = live, validateImmutableFields(ref, live,
-		regions.WithLiveClaimMetadata(regions.WithVolumeTemplates(state.After, regions.VolumeTemplatesOf(live)), live))
+		regions.WithLivePVCMetadata(regions.WithVolumeTemplates(state.After, regions.VolumeTemplatesOf(live)), live))
 	return state
 }
 

@@ -77,7 +77,7 @@ func (p *fakePod) observedState() regions.PodState {
 		state.IPs = p.sim.opts.ipFamilies.podIPs(p.ip)
 	}
 	if p.orphaned {
-		state.Loose = &regions.OrphanedPod{Labels: planner.SelectorOf(p.object), Claims: p.pvcNames()}
+		state.Orphaned = &regions.OrphanedPod{Labels: planner.SelectorOf(p.object), PVCs: p.pvcNames()}
 	}
 	if isBrokenImage(p.image) && p.waiting != "" {
 		state.WaitingMessage = "manifest for " + p.image + " not found"

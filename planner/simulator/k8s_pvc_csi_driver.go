@@ -94,7 +94,7 @@ func (d *fakeCSIDriver) detachVolumes(p *fakePod) {
 func (d *fakeCSIDriver) setResizeStage(pvc *fakePVC, stage regions.ResizeStage, message string) {
 	if pvc.resize.Stage != stage {
 		d.sim.logf("%s/%s: %s", d.name, pvc.volume.claimName, stage)
-		pvc.resize = regions.Resize{Stage: stage, Since: d.sim.now(), Answer: message}
+		pvc.resize = regions.Resize{Stage: stage, Since: d.sim.now(), Message: message}
 		d.recordChange()
 	}
 }
@@ -169,8 +169,8 @@ func (a resizeAdmission) dryRunResize(volumes []regions.Volume) regions.Expansio
 		out.Quotas = []regions.Quota{{Name: "storage", Resource: "requests.storage", Hard: a.quota, Used: a.requestedBytes()}}
 	}
 	for _, v := range volumes {
-		if rejection := a.validateResize(a.pvcs[v.Claim.Name], v.Want.Size); rejection != "" && !a.denied {
-			out.Refused[v.Claim.Name] = rejection
+		if rejection := a.validateResize(a.pvcs[v.PVC.Name], v.Want.Size); rejection != "" && !a.denied {
+			out.Refused[v.PVC.Name] = rejection
 		}
 	}
 	return out

@@ -152,7 +152,7 @@ func (c fakeProvisioner) retainedPVCStates() []regions.RetainedVolume {
 		pvc := c.retainedPVCs[name]
 		annotation := cmp.Or(pvc.staged, pvc.volume.retention)
 		out = append(out, regions.RetainedVolume{
-			Claim: name, UID: pvc.uid, Replica: annotation.Replica, Since: annotation.Since, Terminating: pvc.terminating,
+			PVC: name, UID: pvc.uid, Replica: annotation.Replica, Since: annotation.Since, Terminating: pvc.terminating,
 			Size: cmp.Or(pvc.volume.size, c.sim.topology.Spec.Storage.Size), Volume: pvc.volume.name, Reclaim: pvc.volume.originalPolicy,
 		})
 		if pvc.pending {

@@ -63,7 +63,7 @@ func (f *testSimulator) wipeVolumes(ids ...regions.ReplicaID) {
 }
 
 // loseVolume deletes a replica's PV, which leaves its PVC in phase Lost.
-func (f *testSimulator) loseVolume(id regions.ReplicaID) { f.LoseDisk(f.t.Context(), id) }
+func (f *testSimulator) loseVolume(id regions.ReplicaID) { f.LoseVolume(f.t.Context(), id) }
 
 func (f *testSimulator) damageVolume(id regions.ReplicaID, damage func(*fakePV)) {
 	f.mutateLocked(func() { f.breakVolume(id, damage) })
@@ -139,14 +139,17 @@ func (f *testSimulator) assertMembersConverged(w testTopology, retained int) {
 func (c *fakeCluster) checkCleanupAndCountRetained(f *testSimulator) (retained int) {
 	f.t.Helper()
 	state := c.observedState()
-	if len(c.stateConfigMap.Moves) > 0 || state.MemberList.IsOpen() || state.MemberList.IsMissing() {
-		f.t.Errorf("%s has membership changes %+v and member list %+v\n%s", c.name, c.stateConfigMap.Moves, state.MemberList, f.logTail())
+	if len(c.stateConfigMap.MembershipChanges) > 0 || state.MemberList.IsOpen() || state.MemberList.IsMissing() {
+		f.t.Errorf("%s has membership changes %+v and member list %+v\n%s", c.name, c.stateConfigMap.MembershipChanges, state.MemberList,
+			f.logTail())
 	}
-	if len(state.Claims) != len(state.Pods)*(1+len(f.topology.Spec.Sidecars)) || len(c.terminatingPVCs) > 0 {
-		f.t.Errorf("%s has %d pods and PVCs %+v\n%s", c.name, len(state.Pods), state.Claims, f.logTail())
+	if len(state.PVCs) != len(state.Pods)*(1+len(f.topology.Spec.Sidecars)) || len(c.terminatingPVCs) > 0 {
+		f.t.Errorf("%s has %d pods and PVCs %+v\n%s", c.name, len(state.Pods), state.PVCs, f.logTail())
 	}
 	for _, v := range c.pvs {
-		keptName := slices.ContainsFunc(c.stateConfigMap.Left, func(disk regions.RetainedVolumeRef) bool { return disk.UID == v.claimUID })
+		keptName := slices.ContainsFunc(c.stateConfigMap.RetainedInPlace, func(disk regions.RetainedVolumeRef) bool {
+			return disk.UID == v.claimUID
+		})
 		if retainedPVC := c.retainedPVCs[v.claimName]; v.originalPolicy != "" && !keptName && (retainedPVC == nil ||
 			retainedPVC.uid != v.claimUID) && !c.deniedRetention {
 			f.t.Errorf("PV %s was retained, but has no PVC: %+v\n%s", v.name, v, f.logTail())
@@ -157,7 +160,7 @@ func (c *fakeCluster) checkCleanupAndCountRetained(f *testSimulator) (retained i
 			f.t.Errorf("%s records a seed name that points to %q", c.name, seed)
 		}
 	}
-	return len(state.Kept)
+	return len(state.RetainedPVCs)
 }
 
 func (f *testSimulator) assertNoRestartsExcept(allowed ...regions.ReplicaID) {
@@ -182,6 +185,6 @@ func (f *testSimulator) mustReplaceEach(w testTopology, run string, ids ...regio
 func (f *testSimulator) prepareApplyKeepingPVCNames(w testTopology, run string) *preparedRun {
 	f.t.Helper()
 	in := f.observeInput(w, run)
-	in.LeaveClaims = true
+	in.KeepPVCNames = true
 	return f.preparePlan(in, planner.Build(in), run)
 }

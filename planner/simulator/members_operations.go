@@ -40,8 +40,8 @@ func (c *fakeCluster) setMemberList(list regions.MemberList) {
 	c.recordChange()
 }
 
-// LoseDisk deletes a replica's PV, and advances the clock until the recreated pod is unschedulable.
-func (f memberOperations) LoseDisk(ctx context.Context, id regions.ReplicaID) {
+// LoseVolume deletes a replica's PV, and advances the clock until the recreated pod is unschedulable.
+func (f memberOperations) LoseVolume(ctx context.Context, id regions.ReplicaID) {
 	f.sim.mutateLocked(func() {
 		f.breakVolume(id, func(v *fakePV) {
 			v.deleted = true

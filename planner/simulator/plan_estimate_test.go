@@ -27,14 +27,14 @@ func TestEstimatedDurationMatchesRehearsal(t *testing.T) {
 	} {
 		in := f.Observe(c.in)
 		plan := c.plan(in)
-		if plan.Outlook == nil {
+		if plan.Estimate == nil {
 			t.Fatalf("%s: no estimate: %v", c.what, plan.Refusals)
 		}
 		timing, err := f.MeasureRun(context.Background(), in, plan)
 		if err != nil {
 			t.Fatal(c.what, describeRunError(err))
 		}
-		estimate := time.Duration(plan.Outlook.Length.Seconds) * time.Second
+		estimate := time.Duration(plan.Estimate.Length.Seconds) * time.Second
 		t.Logf("%s: %s estimated, %s rehearsed", c.what, estimate, timing.Took)
 		if estimate < timing.Took*3/4 || estimate > timing.Took*5/4 {
 			t.Errorf("%s takes %s, but the plan estimates %s", c.what, timing.Took, estimate)
@@ -52,10 +52,10 @@ func TestEstimatedDurationOfMembershipChanges(t *testing.T) {
 		f := New(sizes[0].buildTopology(t), Assumptions{Restart: 30 * time.Second})
 		check := func(what string, in planner.Input, plan *planner.Plan) {
 			timing, err := f.MeasureRun(t.Context(), in, plan)
-			if err != nil || plan.Outlook == nil {
+			if err != nil || plan.Estimate == nil {
 				t.Fatal(name, what, plan.Refusals, describeRunError(err))
 			}
-			length := plan.Outlook.Length
+			length := plan.Estimate.Length
 			estimate := time.Duration(length.Seconds) * time.Second
 			t.Logf("%s, %s: %s estimated, %s rehearsed", name, what, estimate, timing.Took)
 			if open := len(length.Open) > 0; estimate > timing.Took*4/3 || estimate < timing.Took*3/4 && !open ||
@@ -67,7 +67,7 @@ func TestEstimatedDurationOfMembershipChanges(t *testing.T) {
 			in, plan := observeAndPlan(t, f, sizes[i%2])
 			check(what, in, plan)
 		}
-		f.LoseDisk(t.Context(), replicaIn("east", 0))
+		f.LoseVolume(t.Context(), replicaIn("east", 0))
 		in, _ := observeAndPlan(t, f, sizes[0])
 		in, plan := f.Replace(in, replicaIn("east", 0))
 		check("replace", in, plan)

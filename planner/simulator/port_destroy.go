@@ -12,8 +12,8 @@ import (
 
 type destroyPort struct{ *simulatedRun }
 
-// End deletes a StatefulSet with a resourceVersion precondition. Its pods terminate, and its PVCs remain.
-func (p destroyPort) End(ctx context.Context, cluster string, seen regions.StatefulSetState) error {
+// DeleteStatefulSet deletes a StatefulSet with a resourceVersion precondition. Its pods terminate, and its PVCs remain.
+func (p destroyPort) DeleteStatefulSet(ctx context.Context, cluster string, seen regions.StatefulSetState) error {
 	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "end", func() error {
 		s := c.statefulSets[seen.Name]
@@ -49,8 +49,8 @@ func (p destroyPort) End(ctx context.Context, cluster string, seen regions.State
 	})
 }
 
-// EraseClaim deletes a PVC.
-func (p destroyPort) EraseClaim(ctx context.Context, cluster, name string) error {
+// DeleteDataPVC deletes a PVC.
+func (p destroyPort) DeleteDataPVC(ctx context.Context, cluster, name string) error {
 	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "erase", func() error {
 		p.checkLockAndIntent(cluster, "erase "+name)

@@ -15,7 +15,7 @@ const evictionBlockDuration = 2 * time.Minute
 
 type evictionsPort struct{ *simulatedRun }
 
-func (p evictionsPort) Hold(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
+func (p evictionsPort) Block(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
 	c := p.sim.clusters[cluster]
 	var evicting []regions.ReplicaID
 	err := p.sendWrite(ctx, c, "refuse-evictions", func() error {
@@ -67,7 +67,7 @@ func (c *fakeCluster) webhookState() *regions.EvictionWebhookState {
 		Name: regions.EvictionWebhookName(c.sim.topology.Metadata.Name),
 	}]
 	if s := &state.Server; c.webhook.hasCertificate {
-		s.Seen, s.Wanted, s.Updated, s.Total, s.Ready, state.CertificateDue = true, 2, 2, 2, 2, ""
+		s.Seen, s.Desired, s.Updated, s.Total, s.Ready, state.CertificateDue = true, 2, 2, 2, 2, ""
 		state.Report = regions.EvictionWebhookReport{Probed: c.sim.now(), Reached: true, Waiting: slices.Clone(c.webhook.waiting)}
 	}
 	return state

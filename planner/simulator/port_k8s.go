@@ -32,7 +32,7 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 			return nil
 		}
 		p.checkLockAndIntent(cluster, "apply "+ref.String())
-		object := regions.WithLiveClaimMetadata(object, c.objects[ref])
+		object := regions.WithLivePVCMetadata(object, c.objects[ref])
 		if s := c.statefulSets[ref.Name]; ref.IsBuiltinKind("StatefulSet") {
 			switch {
 			case s == nil: // it may have been deleted since it was read
@@ -165,7 +165,7 @@ func (p stateConfigMapPort) Update(ctx context.Context, cluster string, change f
 	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "record", func() error {
 		state := c.stateConfigMap // a shallow copy suffices: referenced values are replaced, not mutated
-		state.Moves = slices.Clone(state.Moves)
+		state.MembershipChanges = slices.Clone(state.MembershipChanges)
 		if err := change(&state); err != nil {
 			return err
 		}

@@ -53,14 +53,14 @@ func (r *simulatedRun) Watch(ctx context.Context, cluster string) <-chan rollout
 			lag := time.Duration(0)
 			r.sim.readLocked(func() {
 				// only the state ConfigMap shows which PVCs were left in place
-				if lag = r.sim.randomDelay(r.sim.opts.watchLag); len(state.Record.Left) > 0 {
-					state.Claims = r.sim.clusters[cluster].pvcStates()
+				if lag = r.sim.randomDelay(r.sim.opts.watchLag); len(state.Stored.RetainedInPlace) > 0 {
+					state.PVCs = r.sim.clusters[cluster].pvcStates()
 				}
 			})
 			// these are not watched
-			state.Record, state.Lease, state.Authority, state.Certificates = regions.StateConfigMap{}, nil, nil, nil
+			state.Stored, state.Lease, state.DNSServer, state.Certificates = regions.StateConfigMap{}, nil, nil, nil
 			state.Webhook = nil
-			state.MemberList, state.Kept, state.Claims = nil, nil, withoutResizeEvents(state.Claims)
+			state.MemberList, state.RetainedPVCs, state.PVCs = nil, nil, withoutResizeEvents(state.PVCs)
 			if r.sim.sleepUnlocked(ctx, lag) != nil {
 				return
 			}

@@ -45,8 +45,8 @@ func (r *simulatedRun) sendVolumeWrites(ctx context.Context, c *fakeCluster, nex
 func (p volumeAttacherPort) Attach(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	c := p.sim.clusters[cluster]
 	return p.sendVolumeWrites(ctx, c, func() (volumeWrite, error) {
-		v, pvc := c.pvs[disk.Volume], c.pvcs[disk.Claim]
-		_, terminating := c.terminatingPVCs[disk.Claim]
+		v, pvc := c.pvs[disk.Volume], c.pvcs[disk.PVC]
+		_, terminating := c.terminatingPVCs[disk.PVC]
 		if err := checkAttachable(c, disk); err != nil {
 			return volumeWrite{}, err
 		}
@@ -56,26 +56,26 @@ func (p volumeAttacherPort) Attach(ctx context.Context, cluster string, disk reg
 		case !v.attaching:
 			return volumeWrite{"mark-attaching", func() { markAttaching(c, v, disk) }}, nil
 		case pvc != nil:
-			return volumeWrite{}, fmt.Errorf("%w: PVC %s is terminating or not bound yet", rollout.ErrConflict, disk.Claim)
+			return volumeWrite{}, fmt.Errorf("%w: PVC %s is terminating or not bound yet", rollout.ErrConflict, disk.PVC)
 		}
 		return p.moveToReplicaPVC(c, v, disk)
 	})
 }
 
 func checkAttachable(c *fakeCluster, disk regions.RetainedVolumeRef) error {
-	v, pvc := c.pvs[disk.Volume], c.pvcs[disk.Claim]
-	_, terminating := c.terminatingPVCs[disk.Claim]
+	v, pvc := c.pvs[disk.Volume], c.pvcs[disk.PVC]
+	_, terminating := c.terminatingPVCs[disk.PVC]
 	switch {
 	case c.pvAccessDenied:
 		return errPVAccessDenied(disk.Volume)
 	case v == nil:
-		return fmt.Errorf("cannot bind PVC %s, because PV %s does not exist", disk.Claim, disk.Volume)
+		return fmt.Errorf("cannot bind PVC %s, because PV %s does not exist", disk.PVC, disk.Volume)
 	case pvc != nil && pvc.volume == v:
 		return nil
 	case pvc != nil && !terminating:
-		return fmt.Errorf("cannot bind PVC %s to PV %s, because a PVC with that name exists for another PV", disk.Claim, v.name)
-	case v.retention.Claim != disk.Claim && (holderOf(c, v) == nil || holderOf(c, v).staged.Claim != disk.Claim):
-		return fmt.Errorf("PV %s was neither staged nor retained for PVC %s", v.name, disk.Claim)
+		return fmt.Errorf("cannot bind PVC %s to PV %s, because a PVC with that name exists for another PV", disk.PVC, v.name)
+	case v.retention.PVC != disk.PVC && (holderOf(c, v) == nil || holderOf(c, v).staged.PVC != disk.PVC):
+		return fmt.Errorf("PV %s was neither staged nor retained for PVC %s", v.name, disk.PVC)
 	}
 	return nil
 }
@@ -117,9 +117,9 @@ func (p volumeAttacherPort) moveToReplicaPVC(c *fakeCluster, v *fakePV, disk reg
 			holder.terminating = true
 			c.runAfter(c.sim.randomDelay(c.sim.opts.controllerLag), func() { finishHolderDeletion(c, name) })
 		}}, nil
-	case name != disk.Claim || v.claimUID != "":
+	case name != disk.PVC || v.claimUID != "":
 		return volumeWrite{"reserve-name", func() {
-			v.claimName, v.claimUID = disk.Claim, ""
+			v.claimName, v.claimUID = disk.PVC, ""
 			p.checkNoOtherSideNamed(v)
 		}}, nil
 	}
@@ -169,13 +169,13 @@ func finishHolderDeletion(c *fakeCluster, name string) {
 	}
 }
 
-// nextRetentionWrite is Keep during a recovery, which also reverts an interrupted attachment.
+// nextRetentionWrite is BindRetainedPVC during a recovery, which also reverts an interrupted attachment.
 func nextRetentionWrite(c *fakeCluster, disk regions.RetainedVolumeRef) (volumeWrite, error) {
-	v, pvc := c.pvs[disk.Volume], c.pvcs[disk.Claim]
+	v, pvc := c.pvs[disk.Volume], c.pvcs[disk.PVC]
 	switch {
 	case pvc != nil && pvc.uid == disk.UID:
-		return volumeWrite{}, fmt.Errorf("%w: PVC %s has not been deleted yet", rollout.ErrConflict, disk.Claim)
-	case v == nil || v.retention.Claim != disk.Claim || !v.attaching && v.retention.UID != disk.UID || pvc != nil && pvc.volume == v:
+		return volumeWrite{}, fmt.Errorf("%w: PVC %s has not been deleted yet", rollout.ErrConflict, disk.PVC)
+	case v == nil || v.retention.PVC != disk.PVC || !v.attaching && v.retention.UID != disk.UID || pvc != nil && pvc.volume == v:
 		return volumeWrite{}, nil
 	}
 	return returnToHolder(c, v)
@@ -210,7 +210,7 @@ func (p recoveryRetainerPort) Retain(ctx context.Context, cluster string, disk r
 		switch {
 		case c.pvAccessDenied:
 			return volumeWrite{}, errPVAccessDenied(disk.Volume)
-		case v == nil || v.claimName != disk.Claim || v.claimUID != disk.UID || v.isRetainedFor(disk):
+		case v == nil || v.claimName != disk.PVC || v.claimUID != disk.UID || v.isRetainedFor(disk):
 			return volumeWrite{}, nil
 		}
 		return volumeWrite{"retain", func() {
@@ -226,20 +226,20 @@ func (v *fakePV) isRetainedFor(disk regions.RetainedVolumeRef) bool {
 	return v.retention.UID == disk.UID && v.reclaimPolicy == regions.ReclaimRetain
 }
 
-func (p recoveryRetainerPort) GiveUp(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
+func (p recoveryRetainerPort) DeletePVC(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	c := p.sim.clusters[cluster]
 	return p.sendVolumeWrites(ctx, c, func() (volumeWrite, error) {
-		pvc := c.pvcs[disk.Claim]
-		switch _, terminating := c.terminatingPVCs[disk.Claim]; {
+		pvc := c.pvcs[disk.PVC]
+		switch _, terminating := c.terminatingPVCs[disk.PVC]; {
 		case pvc == nil || pvc.uid != disk.UID || terminating:
 			return volumeWrite{}, nil
 		case pvc.pending || pvc.volume.name != disk.Volume || !pvc.volume.deleted && !pvc.volume.isRetainedFor(disk):
-			return volumeWrite{}, fmt.Errorf("%w: the PV of PVC %s is not bound or not retained", rollout.ErrConflict, disk.Claim)
+			return volumeWrite{}, fmt.Errorf("%w: the PV of PVC %s is not bound or not retained", rollout.ErrConflict, disk.PVC)
 		}
 		return volumeWrite{"give-up", func() {
 			p.sim.logf("  [%s] deletes the claim of %s", p.id, disk.Replica)
 			pvc.volume.replicaRemoved, pvc.volume.size = true, pvc.capacity
-			c.terminatingPVCs[disk.Claim] = terminatingPVC{since: p.sim.now(), byRun: true}
+			c.terminatingPVCs[disk.PVC] = terminatingPVC{since: p.sim.now(), byRun: true}
 			c.runAfter(c.sim.randomDelay(c.sim.opts.controllerLag), func() {
 				c.finishPVCDeletion(disk.Replica)
 				selectCurrentDatabase(c.sim)
@@ -249,7 +249,7 @@ func (p recoveryRetainerPort) GiveUp(ctx context.Context, cluster string, disk r
 	})
 }
 
-func (p recoveryRetainerPort) Keep(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
+func (p recoveryRetainerPort) BindRetainedPVC(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	c := p.sim.clusters[cluster]
 	return p.sendVolumeWrites(ctx, c, func() (volumeWrite, error) { return nextRetentionWrite(c, disk) })
 }

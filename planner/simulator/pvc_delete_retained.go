@@ -37,7 +37,7 @@ func (p volumeDeletionPort) Discard(ctx context.Context, cluster string, disk re
 	p.sim.mutateLocked(func() {
 		switch v := findPV(c, disk); {
 		case findPVC(c, disk) != nil:
-			left.Awaited = "PVC " + disk.Claim + " to be deleted"
+			left.Awaited = "PVC " + disk.PVC + " to be deleted"
 		case v != nil && v.reclaimPolicy == regions.ReclaimRetain:
 			left.Stays, left.Retained = "PV "+v.name+" is retained", true
 		case c.pvAccessDenied:
@@ -51,7 +51,7 @@ func (p volumeDeletionPort) Discard(ctx context.Context, cluster string, disk re
 
 // findPVC returns the PVC with the disk's name and UID, retained or not, or nil.
 func findPVC(c *fakeCluster, disk regions.RetainedVolumeRef) *fakePVC {
-	for _, found := range []*fakePVC{c.pvcs[disk.Claim], c.retainedPVCs[disk.Claim]} {
+	for _, found := range []*fakePVC{c.pvcs[disk.PVC], c.retainedPVCs[disk.PVC]} {
 		if found != nil && found.uid == disk.UID {
 			return found
 		}
@@ -65,7 +65,7 @@ func findPV(c *fakeCluster, disk regions.RetainedVolumeRef) *fakePV {
 	if v == nil || v.claimUID == disk.UID {
 		return v
 	}
-	if v.retention.UID == disk.UID && findPVC(c, regions.RetainedVolumeRef{Claim: v.claimName, UID: v.claimUID}) == nil {
+	if v.retention.UID == disk.UID && findPVC(c, regions.RetainedVolumeRef{PVC: v.claimName, UID: v.claimUID}) == nil {
 		return v
 	}
 	return nil
@@ -80,7 +80,7 @@ func (p volumeDeletionPort) restoreReclaimPolicy(c *fakeCluster, disk regions.Re
 		if err := c.admitRequest("patch", "persistentvolumes", v.name); err != nil {
 			return err
 		}
-		v.reclaimPolicy, v.claimName, v.claimUID = v.originalPolicy, disk.Claim, disk.UID
+		v.reclaimPolicy, v.claimName, v.claimUID = v.originalPolicy, disk.PVC, disk.UID
 		if findPVC(c, disk) == nil {
 			schedulePVDeletion(c, v)
 		}
@@ -93,19 +93,19 @@ func (p volumeDeletionPort) deleteRetainedPVC(c *fakeCluster, disk regions.Retai
 	if found == nil {
 		return nil
 	}
-	if err := c.admitRequest("delete", "persistentvolumeclaims", disk.Claim); err != nil {
+	if err := c.admitRequest("delete", "persistentvolumeclaims", disk.PVC); err != nil {
 		return err
 	}
-	p.checkLockAndIntent(c.name, "discard "+disk.Claim)
+	p.checkLockAndIntent(c.name, "discard "+disk.PVC)
 	for _, q := range c.pods {
-		if c.dataPVCName(q.id) == disk.Claim {
+		if c.dataPVCName(q.id) == disk.PVC {
 			p.sim.reportViolation("the volume that %s uses was deleted as if it were a retained volume", q.id)
 		}
 	}
-	c.finalizers.deleteObject("PersistentVolumeClaim", disk.Claim, func() {
-		delete(c.pvcs, disk.Claim)
-		delete(c.retainedPVCs, disk.Claim)
-		delete(c.terminatingPVCs, disk.Claim)
+	c.finalizers.deleteObject("PersistentVolumeClaim", disk.PVC, func() {
+		delete(c.pvcs, disk.PVC)
+		delete(c.retainedPVCs, disk.PVC)
+		delete(c.terminatingPVCs, disk.PVC)
 		schedulePVDeletion(c, found.volume)
 	})
 	c.recordChange()

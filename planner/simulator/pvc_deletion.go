@@ -100,7 +100,7 @@ func (i *invariantChecker) checkVolumeLossApproved(p *fakePod) {
 func (r *simulatedRun) stepDiscardsVolume(cluster string) bool {
 	intent, _ := r.lastIntent(cluster)
 	step := r.steps[intent.Step]
-	return step.ChangesReplicas() && (step.Payload.LoseDisk || step.Payload.Replaces)
+	return step.ChangesReplicas() && (step.Payload.DiscardVolume || step.Payload.Replaces)
 }
 
 // terminateNamespace simulates a manual deletion of the deployment's namespace, which finishes once its pods have terminated.

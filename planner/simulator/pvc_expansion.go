@@ -14,8 +14,8 @@ import (
 
 type expansionPort struct{ *simulatedRun }
 
-// Grow changes a PVC's storage request with a UID precondition.
-func (p expansionPort) Grow(ctx context.Context, cluster string, seen regions.PVCState, size string) error {
+// Expand changes a PVC's storage request with a UID precondition.
+func (p expansionPort) Expand(ctx context.Context, cluster string, seen regions.PVCState, size string) error {
 	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "grow", func() error {
 		pvc := c.pvcs[seen.Name]

@@ -76,9 +76,9 @@ func (f *testSimulator) prepareApplyWithFlags(w testTopology, id string, flags f
 	return in, f.preparePlan(in, planner.Build(in), id)
 }
 
-func setNewVolumesOnlyFlag(in *planner.Input) { in.NewDisks = true }
+func setNewVolumesOnlyFlag(in *planner.Input) { in.NewVolumesOnly = true }
 
-func setRestartToExpandFlag(in *planner.Input) { in.RestartToGrow = true }
+func setRestartToExpandFlag(in *planner.Input) { in.RestartToExpand = true }
 
 // prepareNewVolumesOnly prepares `quorate apply --new-volumes-only`.
 func (f *testSimulator) prepareNewVolumesOnly(w testTopology, id string) *preparedRun {
@@ -99,7 +99,7 @@ func (f *testSimulator) prepareReplaceAll(w testTopology, id string) *preparedRu
 	f.t.Helper()
 	in, _ := f.prepareApplyWithFlags(w, id, setNewVolumesOnlyFlag)
 	// The simulated database reports more data than these tests' volumes hold.
-	withoutDiskUsage := func(in planner.Input) planner.Input { in.Room = planner.Headroom{}; return in }
+	withoutDiskUsage := func(in planner.Input) planner.Input { in.Headroom = planner.Headroom{}; return in }
 	c := f.prepareWithEvidence(in, id, func(in planner.Input) *planner.Plan { return planner.BuildReplaceAll(withoutDiskUsage(in)) })
 	c.editReplannedInput = withoutDiskUsage
 	return c

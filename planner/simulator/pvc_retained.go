@@ -43,7 +43,7 @@ func checkRetainedPVsListed(f *Simulator) {
 
 // isPVListed reports whether `quorate volumes` finds a PV of this cluster, which may have been removed.
 func isPVListed(c *fakeCluster, name string) bool {
-	state := regions.ClusterState{Cluster: c.name, Claims: c.pvcStates(), Kept: c.retainedPVCStates(), Record: c.stateConfigMap}
+	state := regions.ClusterState{Cluster: c.name, PVCs: c.pvcStates(), RetainedPVCs: c.retainedPVCStates(), Stored: c.stateConfigMap}
 	state.MarkRetainedInPlace()
 	c.findRetainedPVs(&state)
 	if !slices.ContainsFunc(regions.AllRetainedVolumes(state), func(k regions.RetainedVolume) bool { return k.Volume == name }) {
@@ -54,11 +54,11 @@ func isPVListed(c *fakeCluster, name string) bool {
 	}
 	var others []regions.ClusterState
 	for _, other := range remainingClusters(c.sim) {
-		others = append(others, regions.ClusterState{Cluster: other, Record: c.sim.clusters[other].stateConfigMap})
+		others = append(others, regions.ClusterState{Cluster: other, Stored: c.sim.clusters[other].stateConfigMap})
 	}
 	_, known := regions.ClustersMissingFromTopology(regions.WithoutRemovedClusters(c.sim.topology), others)[c.name]
 	agreed, disputed := regions.RecordedClusterRemovals(others)
-	return known || !slices.ContainsFunc(others, func(s regions.ClusterState) bool { return recordsDatabase(s.Record) }) ||
+	return known || !slices.ContainsFunc(others, func(s regions.ClusterState) bool { return recordsDatabase(s.Stored) }) ||
 		slices.ContainsFunc(slices.Concat(agreed, disputed), func(r regions.ClusterRemovalRecord) bool { return r.Name == c.name })
 }
 
@@ -73,7 +73,7 @@ func (p retainedPVManagerPort) Restore(ctx context.Context, cluster string, disk
 	c := p.sim.clusters[cluster]
 	for _, op := range []string{"restore", "unannotate"} {
 		err := volumeRetainerPort(p).updatePV(ctx, cluster, op, disk, func(v *fakePV) error {
-			_, terminating := c.terminatingPVCs[disk.Claim]
+			_, terminating := c.terminatingPVCs[disk.PVC]
 			switch bound = findPVC(c, disk) != nil && !terminating; {
 			case !bound || v.originalPolicy == "":
 			case op == "restore":

@@ -23,7 +23,7 @@ func (p volumeRetainerPort) updatePV(ctx context.Context, cluster, op string, di
 		case v == nil:
 			return nil
 		case v.claimUID != disk.UID && v.claimName != disk.RetainedPVCName():
-			p.sim.reportViolation("%s of %s in %s, whose claimRef names %s and not %s", op, v.name, cluster, v.claimName, disk.Claim)
+			p.sim.reportViolation("%s of %s in %s, whose claimRef names %s and not %s", op, v.name, cluster, v.claimName, disk.PVC)
 			return fmt.Errorf("PV %s is bound to PVC %s", v.name, v.claimName)
 		}
 		p.checkLockAndIntent(cluster, op+" "+v.name)
@@ -49,35 +49,35 @@ func (p volumeRetainerPort) Retain(ctx context.Context, cluster string, disk reg
 	})
 }
 
-func (p volumeRetainerPort) GiveUp(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
+func (p volumeRetainerPort) DeletePVC(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	c := p.sim.clusters[cluster]
 	return p.sendWrite(ctx, c, "give-up", func() error {
-		found := c.pvcs[disk.Claim]
+		found := c.pvcs[disk.PVC]
 		if found == nil || found.uid != disk.UID {
 			return nil
 		}
-		p.checkLockAndIntent(cluster, "delete claim "+disk.Claim)
-		if _, terminating := c.terminatingPVCs[disk.Claim]; !terminating {
-			if err := c.admitRequest("delete", "persistentvolumeclaims", disk.Claim); err != nil {
+		p.checkLockAndIntent(cluster, "delete claim "+disk.PVC)
+		if _, terminating := c.terminatingPVCs[disk.PVC]; !terminating {
+			if err := c.admitRequest("delete", "persistentvolumeclaims", disk.PVC); err != nil {
 				return err
 			}
 		}
 		p.checkPVCDeletion(disk.Replica, found.volume)
 		p.sim.logf("  [%s] deletes the claim of %s", p.id, disk.Replica)
 		found.volume.replicaRemoved, found.volume.size = true, found.capacity
-		c.terminatingPVCs[disk.Claim] = terminatingPVC{since: p.sim.now(), byRun: true}
+		c.terminatingPVCs[disk.PVC] = terminatingPVC{since: p.sim.now(), byRun: true}
 		c.finishPVCDeletion(disk.Replica)
 		c.recordChange()
 		return nil
 	})
 }
 
-func (p volumeRetainerPort) Keep(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
+func (p volumeRetainerPort) BindRetainedPVC(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	c, name := p.sim.clusters[cluster], disk.RetainedPVCName()
 	err := p.updatePV(ctx, cluster, "point-volume", disk, func(v *fakePV) error {
-		if previous := c.pvcs[disk.Claim]; previous != nil && previous.uid == disk.UID {
-			p.sim.reportViolation("the claimRef of PV %s was changed while PVC %s in %s still existed", v.name, disk.Claim, cluster)
-			return fmt.Errorf("PVC %s still exists", disk.Claim)
+		if previous := c.pvcs[disk.PVC]; previous != nil && previous.uid == disk.UID {
+			p.sim.reportViolation("the claimRef of PV %s was changed while PVC %s in %s still existed", v.name, disk.PVC, cluster)
+			return fmt.Errorf("PVC %s still exists", disk.PVC)
 		}
 		if v.claimName != name {
 			v.claimName, v.claimUID = name, ""

@@ -30,7 +30,7 @@ func operatorCommands() []operatorCommand {
 			return f.prepareWithEvidence(f.observeInput(file, id), id, func(in planner.Input) *planner.Plan {
 				return planner.BuildDrill(in, planner.Drill{
 					What: "region r-" + cluster, Fault: planner.FaultStop, Replicas: replicasInRegion(in, "r-"+cluster),
-					Before: time.Minute, Hold: time.Minute,
+					Before: time.Minute, Duration: time.Minute,
 				})
 			})
 		}},

@@ -235,7 +235,7 @@ func (o *simulatedUser) prepareCommandLine(call commandLine) *preparedRun {
 		return o.prepareReplace(o.file, call.replace, id)
 	}
 	_, c := o.prepareApplyWithFlags(o.file, id, func(in *planner.Input) {
-		in.AllowRemoval, in.LeaveClaims = call.allowRemoval,
+		in.AllowRemoval, in.KeepPVCNames = call.allowRemoval,
 			call.keepPVCNames
 	})
 	return c
@@ -269,7 +269,7 @@ func (o *simulatedUser) deleteRetainedVolumes() {
 	c := o.prepareWithPrechecks(o.file, "volumes-delete", func(in planner.Input) *planner.Plan {
 		var names []string
 		for _, state := range planner.ReachableStates(in.Observed) {
-			for _, disk := range state.Kept {
+			for _, disk := range state.RetainedPVCs {
 				names = append(names, disk.Name())
 			}
 		}

@@ -40,7 +40,7 @@ func observeClustersToCleanUp(f *Simulator, in planner.Input) planner.Input {
 			continue
 		}
 		o, own := f.clusters[c.Name].observeForPlan(nil), in
-		own.Topology = regions.WithRemovedClusters(in.Topology, []regions.RemovedCluster{c.AsRemovedCluster(o.State.Record,
+		own.Topology = regions.WithRemovedClusters(in.Topology, []regions.RemovedCluster{c.AsRemovedCluster(o.State.Stored,
 			load.ParseRecorded)})
 		in.Tombstoned[i].Observed = o
 		in.Tombstoned[i].Reports = f.databaseClient(own).ReplicaReports(context.Background(), in.Profile, []regions.ClusterState{o.State})
@@ -61,8 +61,8 @@ func remainingClusters(f *Simulator) []string {
 
 type clusterRemovalPort struct{ *simulatedRun }
 
-// EndAuthority changes nothing, because the simulator has one CA for all clusters.
-func (p clusterRemovalPort) EndAuthority(ctx context.Context, cluster string) ([]string, error) {
+// DeleteDNSServer changes nothing, because the simulator has one CA for all clusters.
+func (p clusterRemovalPort) DeleteDNSServer(ctx context.Context, cluster string) ([]string, error) {
 	return nil, p.sendWrite(ctx, p.sim.clusters[cluster], "end-authority", func() error {
 		p.checkLockAndIntent(cluster, "end the authority")
 		return nil
@@ -74,7 +74,7 @@ func (p clusterRemovalPort) EndLeases(ctx context.Context, cluster, _ string) ([
 	c := p.sim.clusters[cluster]
 	return nil, p.sendWrite(ctx, c, "end-lease", func() error {
 		p.checkLockAndIntent(cluster, "end the Lease")
-		if e := p.sim.actualLockQuorum(); slices.Contains(slices.Concat(e.Voters, e.Former), cluster) {
+		if e := p.sim.actualLockQuorum(); slices.Contains(slices.Concat(e.Voters, e.PreviousVoters), cluster) {
 			p.sim.reportViolation("the Lease in %s was deleted while that cluster was in the lock quorum", cluster)
 		}
 		if len(c.statefulSets)+len(c.pods) > 0 {

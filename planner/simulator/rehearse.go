@@ -31,14 +31,14 @@ type FailureScenario struct {
 type ScenarioOutcome struct {
 	Loss Failure `json:"loss"`
 	Step string  `json:"step,omitempty"` // the step that was running
-	// Exposure is the lowest fault tolerance after the failure. It is nil if the database had no data yet.
-	Exposure *regions.FaultTolerance `json:"exposure,omitempty"`
-	Outage   time.Duration           `json:"outage_ns"` // how long the database had no quorum
-	Runs     int                     `json:"runs"`      // how often the command was re-run
-	Whole    time.Duration           `json:"whole_ns"`  // from the failure until the deployment matched the topology
-	Late     time.Duration           `json:"late_ns"`   // the delay that the failure added
-	Stuck    string                  `json:"stuck,omitempty"`
-	// NoQuorumModel is set if the topology has no quorum model, so that Exposure and Outage say nothing about availability.
+	// FaultTolerance is the lowest fault tolerance after the failure. It is nil if the database had no data yet.
+	FaultTolerance *regions.FaultTolerance `json:"exposure,omitempty"`
+	Outage         time.Duration           `json:"outage_ns"` // how long the database had no quorum
+	Runs           int                     `json:"runs"`      // how often the command was re-run
+	RecoveryTime   time.Duration           `json:"whole_ns"`  // from the failure until the deployment matched the topology
+	Late           time.Duration           `json:"late_ns"`   // the delay that the failure added
+	Stuck          string                  `json:"stuck,omitempty"`
+	// NoQuorumModel is set if the topology has no quorum model, so that FaultTolerance and Outage say nothing about availability.
 	NoQuorumModel bool `json:"no_quorum_model,omitempty"`
 }
 
@@ -51,10 +51,10 @@ func (o ScenarioOutcome) CompareSeverity(other ScenarioOutcome) int {
 }
 
 func (o ScenarioOutcome) quorumMargin() int {
-	if o.Exposure == nil {
+	if o.FaultTolerance == nil {
 		return 0
 	}
-	return o.Exposure.Slack
+	return o.FaultTolerance.QuorumMargin
 }
 
 // maxReruns is more than any failure needs.
@@ -210,11 +210,11 @@ func (p *rehearsal) buildOutcome(stuck string) ScenarioOutcome {
 		recovered = latestTime(p.failedAt, p.lastRunEnded, p.allUpSince)
 	}
 	out := ScenarioOutcome{
-		Loss: p.Loss, Step: p.Step, Runs: p.runs, Whole: recovered.Sub(p.failedAt), Late: max(0, recovered.Sub(p.began)-p.Usual),
+		Loss: p.Loss, Step: p.Step, Runs: p.runs, RecoveryTime: recovered.Sub(p.failedAt), Late: max(0, recovered.Sub(p.began)-p.Usual),
 		Stuck: stuck, NoQuorumModel: !p.hasQuorumModel(),
 	}
 	if p.availability != nil {
-		out.Exposure, out.Outage = new(p.availability.worstTolerance), p.totalDowntime()
+		out.FaultTolerance, out.Outage = new(p.availability.worstTolerance), p.totalDowntime()
 	}
 	return out
 }

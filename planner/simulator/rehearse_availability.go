@@ -73,7 +73,7 @@ func (f *Simulator) faultToleranceUpTo(limit regions.Failure) regions.FaultToler
 			(assumed == simulated || assumed.ToleratesLoss(domainOf(failure), isDown))
 	}
 	if f.hasQuorumModel() {
-		out.Slack = min(simulated.Margin(), assumed.Margin())
+		out.QuorumMargin = min(simulated.Margin(), assumed.Margin())
 	}
 	return out
 }
@@ -94,10 +94,10 @@ func (f *Simulator) updateAvailability() {
 		return
 	}
 	margin := min(simulated.Margin(), assumed.Margin())
-	if margin < s.worstTolerance.Slack || s.seenChanges != f.database.memberChanges {
+	if margin < s.worstTolerance.QuorumMargin || s.seenChanges != f.database.memberChanges {
 		s.seenChanges = f.database.memberChanges
 		now := f.faultToleranceUpTo(s.worstTolerance.LargestTolerated())
-		now.Slack = min(now.Slack, s.worstTolerance.Slack)
+		now.QuorumMargin = min(now.QuorumMargin, s.worstTolerance.QuorumMargin)
 		s.worstTolerance = now
 	}
 	switch {

@@ -96,7 +96,7 @@ func matchDisruptiveStepIn(cluster string) func(planner.Step) bool {
 func TestRegionOutageDuringReplicaRestart(t *testing.T) {
 	t.Parallel()
 	o := rehearseFailure(t, etcdTopology(etcdImageV1), etcdTopology(etcdImageV2), matchDisruptiveStepIn("west"), "r-east")
-	if o.Outage.Round(time.Second) != testAssumptions.Restart || o.Runs == 0 || o.Stuck != "" || o.Whole < 10*time.Minute {
+	if o.Outage.Round(time.Second) != testAssumptions.Restart || o.Runs == 0 || o.Stuck != "" || o.RecoveryTime < 10*time.Minute {
 		t.Errorf("unexpected outcome %+v", o)
 	}
 }
@@ -147,8 +147,9 @@ func TestRerunAfterRunnerFailure(t *testing.T) {
 func TestRegionOutageInSteadyState(t *testing.T) {
 	t.Parallel()
 	o := rehearseFailure(t, etcdTopology(etcdImageV1), etcdTopology(etcdImageV1), func(planner.Step) bool { return true }, "r-east")
-	if o.Step != "" || o.Exposure == nil || o.Exposure.Slack != 0 || o.Outage != 0 || o.Runs != 0 || o.Whole < 10*time.Minute ||
-		o.Whole > 11*time.Minute {
+	if o.Step != "" || o.FaultTolerance == nil || o.FaultTolerance.QuorumMargin != 0 || o.Outage != 0 || o.Runs != 0 ||
+		o.RecoveryTime < 10*time.Minute ||
+		o.RecoveryTime > 11*time.Minute {
 		t.Errorf("unexpected outcome %+v", o)
 	}
 }
@@ -184,8 +185,8 @@ func TestPlannedFaultToleranceHoldsAtEachStep(t *testing.T) {
 					if o.Stuck != "" {
 						t.Errorf("the run is stuck: %s", o.Stuck)
 					}
-					if s.Exposure != nil && s.Exposure.Survives[domains[loss.Part]] && o.Outage > 0 {
-						t.Errorf("expected to keep quorum (%s), but lost it for %s", s.Exposure, o.Outage)
+					if s.FaultTolerance != nil && s.FaultTolerance.Survives[domains[loss.Part]] && o.Outage > 0 {
+						t.Errorf("expected to keep quorum (%s), but lost it for %s", s.FaultTolerance, o.Outage)
 					}
 				})
 			}
@@ -197,7 +198,7 @@ func TestPlannedFaultToleranceHoldsAtEachStep(t *testing.T) {
 func TestCompareOutcomeSeverity(t *testing.T) {
 	t.Parallel()
 	outcome := func(outage, late time.Duration, margin int) ScenarioOutcome {
-		return ScenarioOutcome{Outage: outage, Late: late, Exposure: &regions.FaultTolerance{Slack: margin}}
+		return ScenarioOutcome{Outage: outage, Late: late, FaultTolerance: &regions.FaultTolerance{QuorumMargin: margin}}
 	}
 	worstFirst := []ScenarioOutcome{
 		{Stuck: "for ever"},
@@ -286,7 +287,8 @@ func steadyStateOutcome(t *testing.T, w testTopology, prepare func(*Simulator, p
 	prepare(f, in)
 	scenario := FailureScenario{Loss: mustValue(ParseFailure(in.Topology, "r-east")), Away: time.Minute}
 	o, err := f.RunWithFailure(t.Context(), in, plan, scenario, func(rollout.Event) {})
-	assert.Assert(t, err == nil && o.Stuck == "" && o.Exposure != nil && len(f.Violations()) == 0, "%+v: %v, %v", o, err, f.Violations())
+	assert.Assert(t, err == nil && o.Stuck == "" && o.FaultTolerance != nil &&
+		len(f.Violations()) == 0, "%+v: %v, %v", o, err, f.Violations())
 	return o
 }
 
@@ -313,9 +315,9 @@ func TestRehearsalCountsDataThatIsNotSimulated(t *testing.T) {
 			t.Spec.Survive.Failure, t.Spec.Survive.WhileUpdating = c.goal, regions.FailureNone
 		})
 		o := steadyStateOutcome(t, w, func(f *Simulator, in planner.Input) {
-			AssumeSavedReplication(f, in, &planner.Plan{Promise: planner.SurvivalGoal{Replication: c.saved}})
+			AssumeSavedReplication(f, in, &planner.Plan{Goal: planner.SurvivalGoal{Replication: c.saved}})
 		})
-		assert.Check(t, o.Exposure.Slack == c.margin && o.Outage > 0 == (c.margin < 0), "%s: %+v", name, o)
+		assert.Check(t, o.FaultTolerance.QuorumMargin == c.margin && o.Outage > 0 == (c.margin < 0), "%s: %+v", name, o)
 	}
 }
 
@@ -327,7 +329,7 @@ func TestFailureDuringOutageIsMeasured(t *testing.T) {
 			f.injectFailure(mustValue(ParseFailure(in.Topology, "north/bank-0")))
 		})
 	})
-	assert.Assert(t, o.Outage >= 3*time.Minute && o.Exposure.Slack == -2, "%+v", o)
+	assert.Assert(t, o.Outage >= 3*time.Minute && o.FaultTolerance.QuorumMargin == -2, "%+v", o)
 }
 
 func TestOutcomeWithoutQuorumModel(t *testing.T) {
@@ -345,7 +347,7 @@ func TestRehearsalThatNeverConvergesNamesTheStep(t *testing.T) {
 	w := etcdTopology(etcdImageV1)
 	f := New(w.buildTopology(t), testAssumptions)
 	applyAllAndCollectEvents(t, f, w)
-	f.queries.editState = func(s *regions.ClusterState) { s.Record.Inventory = nil }
+	f.queries.editState = func(s *regions.ClusterState) { s.Stored.Inventory = nil }
 	in, plan := observeAndPlan(t, f, w)
 	o, err := f.RunWithFailure(t.Context(), in, plan, FailureScenario{Loss: Failure{Part: DomainRunner}}, func(rollout.Event) {})
 	assert.NilError(t, err)

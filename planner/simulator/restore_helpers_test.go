@@ -147,7 +147,7 @@ func (d *disaster) prepareRecovery(request planner.RecoveryRequest, id string) *
 	d.mutateLocked(func() { d.logf("--- %s plans %+v", id, request) })
 	run := d.preparePlan(in, plan, id)
 	if len(request.Lost) > 0 || !plan.Recovery.ReplacesData { // the file does not describe the result
-		run.work.TopologyText, run.work.By.Topology, run.work.By.Sets = "", "", ""
+		run.work.TopologyText, run.work.By.Topology, run.work.By.StatefulSetsDigest = "", "", ""
 	}
 	return run
 }
@@ -251,7 +251,7 @@ func (d *disaster) assertRemoved(lost string, request planner.RecoveryRequest) {
 	defer d.mu.Unlock()
 	for _, name := range lists.Difference(rolloutOrder, request.Lost) {
 		if c := d.clusters[name]; !c.stateConfigMap.Tombstones.Has(lost) || c.stateConfigMap.Clusters[lost] != "" ||
-			slices.Contains(slices.Concat(c.term.Electorate.Voters, c.term.Electorate.Former), lost) {
+			slices.Contains(slices.Concat(c.term.Quorum.Voters, c.term.Quorum.PreviousVoters), lost) {
 			d.t.Errorf("%s has not removed %s: %+v %+v\n%s", name, lost, c.stateConfigMap.Clusters, c.term, d.logTail())
 		}
 	}

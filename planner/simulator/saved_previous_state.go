@@ -32,7 +32,7 @@ func InputBeforePlan(saved *planner.SavedPlan, in planner.Input) (planner.Input,
 			if !slices.ContainsFunc(objects, func(o map[string]any) bool { return !regions.IsKind(o, "Namespace") }) {
 				continue
 			}
-			replicas += restoreReplicaCounts(&c, topology.ReadPool(), saved.Basis)
+			replicas += restoreReplicaCounts(&c, topology.ReadPool(), saved.Baseline)
 			clusters, desired[c.Name] = append(clusters, c), objects
 		}
 		topology.Spec.Regions[i].Clusters = clusters
@@ -127,7 +127,7 @@ func withDummyChange(object map[string]any) map[string]any {
 func AssumeSavedReplication(f *Simulator, in planner.Input, saved *planner.Plan) {
 	f.mutateLocked(func() {
 		db, hasDefaultRule := f.fakeDB.(*fakeCockroachDB)
-		for _, rule := range saved.Promise.Replication {
+		for _, rule := range saved.Goal.Replication {
 			if !hasDefaultRule || rule.Of != in.Profile.Hooks.Replication.Default || votersInOneRegion(rule) > 0 {
 				f.assumed.rules = append(f.assumed.rules, judge.Rule{Voters: rule.Voters, InHomeRegion: votersInOneRegion(rule)})
 				continue
@@ -158,7 +158,7 @@ func votersInOneRegion(rule regions.ReplicationRule) (most int) {
 // ClusterUIDs returns the UIDs that the clusters had when a plan was saved.
 func ClusterUIDs(saved *planner.SavedPlan) map[string]string {
 	out := map[string]string{}
-	for _, c := range saved.Basis.Clusters {
+	for _, c := range saved.Baseline.Clusters {
 		out[c.Name] = c.UID
 	}
 	return out

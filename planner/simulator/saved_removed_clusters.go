@@ -17,20 +17,20 @@ import (
 func WithRemovedClusters(saved *planner.SavedPlan, t *regions.Topology) *regions.Topology {
 	smallest := slices.MinFunc(t.OrderedClusters(), func(a, b regions.Cluster) int { return countReplicas(t, a) - countReplicas(t, b) })
 	var removed []regions.RemovedCluster
-	for _, l := range saved.Leavers {
+	for _, l := range saved.RemovedClusters {
 		c := smallest
 		c.Name, c.Context, c.Namespace, c.Pools, c.Zones = l.Name, l.Context, l.Namespace, maps.Clone(smallest.Pools), nil
 		for i := range smallest.Zones {
 			c.Zones = append(c.Zones, fmt.Sprintf("%s-zone-%d", l.Name, i+1))
 		}
-		at := slices.IndexFunc(saved.Basis.Clusters, func(b planner.ClusterBaseline) bool { return b.Name == l.Name })
+		at := slices.IndexFunc(saved.Baseline.Clusters, func(b planner.ClusterBaseline) bool { return b.Name == l.Name })
 		if at >= 0 && t.HasStatefulSetPerZone() {
 			c.Zones = nil
-			for _, pool := range saved.Basis.Clusters[at].Pools {
+			for _, pool := range saved.Baseline.Clusters[at].Pools {
 				c.Zones = append(c.Zones, strings.TrimPrefix(pool.Name, t.Metadata.Name+"-"))
 			}
 		}
-		restoreReplicaCounts(&c, t.ReadPool(), saved.Basis)
+		restoreReplicaCounts(&c, t.ReadPool(), saved.Baseline)
 		removed = append(removed, regions.RemovedCluster{Cluster: c, Region: l.Region})
 	}
 	return regions.WithRemovedClusters(t, removed)

@@ -31,7 +31,7 @@ func TestHintWorksAfterDeniedPVRetention(t *testing.T) {
 				allow := f.denyAfterPlanning(rule)
 				assert.Assert(t, strings.HasSuffix(f.mustFailAndGetHint(c.withoutReplanning()), "run `quorate apply --keep-pvc-names`"))
 				in := f.observeInput(w, "finish")
-				in.LeaveClaims = true
+				in.KeepPVCNames = true
 				f.mustRun(f.prepareWithEvidence(in, "finish", planner.Build))
 				f.assertConverged(w)
 				allow()

@@ -101,7 +101,7 @@ func (f *testSimulator) newFakeUserCertificates(client, peer []string) fakeUserC
 	return fakeUserCertificates{mustValue(certificates.NewCA("theirs", f.now(), rand.Reader)), f, client, peer}
 }
 
-func (s fakeUserCertificates) Own(_ context.Context, id regions.ReplicaID) planner.UserCertificate {
+func (s fakeUserCertificates) ReadUserCertificate(_ context.Context, id regions.ReplicaID) planner.UserCertificate {
 	issue := func(names []string) string {
 		want := certificates.Requirement{User: "etcd", Server: true, Client: true}
 		for _, name := range names {
@@ -114,17 +114,17 @@ func (s fakeUserCertificates) Own(_ context.Context, id regions.ReplicaID) plann
 		return string(mustValue(s.ca.Issue(want, s.f.now(), rand.Reader)).Certificate)
 	}
 	if s.peer == nil {
-		return planner.UserCertificate{Shown: issue(s.client), Unseen: "connection refused"}
+		return planner.UserCertificate{Served: issue(s.client), ReadError: "connection refused"}
 	}
-	return planner.UserCertificate{Shown: issue(s.client), Peer: issue(s.peer)}
+	return planner.UserCertificate{Served: issue(s.client), Peer: issue(s.peer)}
 }
 
 // prepareApply plans an apply with the certificates that the replicas present.
 func (s fakeUserCertificates) prepareApply(w testTopology) *preparedRun {
 	in := s.f.observeInput(w, "spread")
-	in.OwnSecrets.Certificates = map[regions.ReplicaID]planner.UserCertificate{}
+	in.UserSecrets.Certificates = map[regions.ReplicaID]planner.UserCertificate{}
 	for _, id := range planner.ReplicasToCheckCertificates(in) {
-		in.OwnSecrets.Certificates[id] = s.Own(context.Background(), id)
+		in.UserSecrets.Certificates[id] = s.ReadUserCertificate(context.Background(), id)
 	}
 	return s.f.preparePlan(in, planner.Build(in), "spread")
 }
@@ -179,7 +179,7 @@ func TestLearnerWithWrongCertificateIsNotPromoted(t *testing.T) {
 			defer c.cancel()
 			f.assertRefusalCodes(peer, c.plan)
 			ports := c.enginePorts()
-			ports.Own = s
+			ports.UserCertificates = s
 			return rollout.Run(c.ctx, ports, c.work, c.plan)
 		}
 		err := expand("{pod}.east.bank.example.com")

@@ -34,12 +34,12 @@ func (f *testSimulator) prepareRotation(w testTopology, id string, rotation plan
 
 // observeCA returns the state of the CA as `quorate certs rotate` reads it.
 func (f *testSimulator) observeCA() planner.CA {
-	out := planner.CA{Asked: true}
+	out := planner.CA{WasRead: true}
 	var reports []certificates.TrustReport
 	f.mutateLocked(func() {
 		for _, ca := range []*certificates.CA{f.ca.Present, f.ca.Next} {
 			if ca != nil {
-				out.Kept += string(ca.Certificate())
+				out.Retained += string(ca.Certificate())
 			}
 		}
 		if f.ca.Present.IsKeyLost() {
@@ -83,7 +83,7 @@ func (f *testSimulator) rotateLostCAWithCrash(w testTopology, inProgress bool, c
 			f.t.Fatal(describeRunError(err))
 		}
 	}
-	f.mutateLocked(func() { f.ca, f.lostCA = certificates.Authorities{}, f.clusters["west"].certificates.Trusted })
+	f.mutateLocked(func() { f.ca, f.lostCA = certificates.CAs{}, f.clusters["west"].certificates.Trusted })
 	if plan := planner.Build(f.rotationInput(w, "renew", planner.RotateCertificates)); len(plan.Refusals) == 0 {
 		f.t.Errorf("certificates are renewed by a CA whose key is lost: %+v", plan.Steps)
 	}
@@ -131,7 +131,7 @@ func TestLostCARotationRefusesRemovals(t *testing.T) {
 		return func(f *testSimulator) {
 			f.mustApply(installed, "install")
 			injectFailure(f)
-			f.mutateLocked(func() { f.ca, f.lostCA = certificates.Authorities{}, f.clusters["west"].certificates.Trusted })
+			f.mutateLocked(func() { f.ca, f.lostCA = certificates.CAs{}, f.clusters["west"].certificates.Trusted })
 			refused := planner.CheckRotation(f.rotationInput(three, "asked", ""), planner.RotateCA)
 			if refused == nil || len(refused.Steps) > 0 || len(refused.Refusals) != 1 || refused.Refusals[0].Code != "rotation-refused" {
 				f.t.Errorf("the rotation returned %+v", refused)

@@ -21,7 +21,7 @@ func TestCertificateRotatorBlocksRegionExpansion(t *testing.T) {
 		w := newRegionExpansion(adoptedCockroach(3), 2, 2, 1)
 		check := func(name string, secrets planner.UserSecrets, wantRefusal, wantNote bool) {
 			in := f.observeInput(w.to, "look")
-			in.Topology.Spec.TLS.Mode, in.OwnSecrets = regions.TLSSecret, secrets
+			in.Topology.Spec.TLS.Mode, in.UserSecrets = regions.TLSSecret, secrets
 			plan := planner.Build(in)
 			refused := slices.ContainsFunc(plan.Refusals, func(r planner.Refusal) bool {
 				return r.Code == "certificate-rotator" && r.Cluster == "east"

@@ -144,7 +144,7 @@ func TestDeclaredPasswords(t *testing.T) {
 			assert.Assert(f.t, len(plan.Refusals) == 0 && len(plan.Held) == 1 && len(plan.Steps) > 0)
 			f.setPassword("mine", "other", all...)
 			in := f.observeInput(supplied, "back")
-			in.GoesBack = true
+			in.IsRollback = true
 			assert.Assert(f.t, f.prepareWithEvidence(in, "back", planner.Build).plan.Empty())
 			assert.Assert(f.t, accounts.Accepts(f.declaredDatabase().accounts.verifiers["shop"], first))
 		},

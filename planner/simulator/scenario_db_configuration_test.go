@@ -172,7 +172,7 @@ func TestProfileDeclarationsLimitChanges(t *testing.T) {
 				defer c.cancel()
 				checks := lists.Filter(c.plan.Steps, func(s planner.Step) bool { return s.Payload.Hook == planner.HookCheckImage })
 				assert.Assert(f.t, len(checks) > 0)
-				return slices.ContainsFunc(checks, func(s planner.Step) bool { return s.Payload.Founds })
+				return slices.ContainsFunc(checks, func(s planner.Step) bool { return s.Payload.Bootstraps })
 			}
 			assert.Assert(f.t, bootstraps(f.prepareApply(w, "first")))
 			assert.Assert(f.t, !bootstraps(f.prepareArchiveRestore(w.withArchive(), archive.Source{}, "restore")))

@@ -241,6 +241,6 @@ func TestSummaryWaitsForReadinessAfterALeadershipTransfer(t *testing.T) {
 		}
 		f.mustRun(run)
 		health := lists.Filter(run.events, func(e rollout.Event) bool { return e.Type == rollout.EventHealth })
-		assert.Equal(f.t, health[len(health)-1].Health.Exposure.Slack, run.plan.Promise.AtRest.Slack)
+		assert.Equal(f.t, health[len(health)-1].Health.FaultTolerance.QuorumMargin, run.plan.Goal.SteadyState.QuorumMargin)
 	})
 }

@@ -51,7 +51,7 @@ func TestDisruptionsWaitForSlots(t *testing.T) {
 			f.endangerSlot(true)
 			time.AfterFunc(time.Minute, func() { f.endangerSlot(false) })
 			f.mustRun(c)
-			assert.Assert(f.t, waited && !c.lastHealth().Unsure, "%+v", c.lastHealth())
+			assert.Assert(f.t, waited && !c.lastHealth().IsUnknown, "%+v", c.lastHealth())
 		},
 	}
 	for name, prepare := range map[string]func(*testSimulator, string) *preparedRun{

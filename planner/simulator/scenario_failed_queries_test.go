@@ -182,7 +182,7 @@ func TestDamagedRecordDoesNotEndAnEvacuation(t *testing.T) {
 		f.mustRun(f.prepareEvacuate(w, "r-north", "evacuate"))
 		f.mutateLocked(func() {
 			f.queries.editState = func(s *regions.ClusterState) {
-				s.Record.Evacuations, s.Record.Damaged = nil, []string{"evacuations.json"}
+				s.Stored.Evacuations, s.Stored.Damaged = nil, []string{"evacuations.json"}
 			}
 		})
 		c := f.prepareApply(w, "apply")

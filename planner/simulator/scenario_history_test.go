@@ -69,7 +69,7 @@ func TestEveryClusterRecordsProgressOfCrashedRun(t *testing.T) {
 				killed.fault = point.injectFault(f)
 				killed.onEvent = func(e rollout.Event) { killed.events = append(killed.events, e) }
 				ports := killed.enginePorts()
-				ports.Records = slowStateWriter{ports.Records}
+				ports.State = slowStateWriter{ports.State}
 				_ = rollout.Run(killed.ctx, ports, killed.work, killed.plan)
 				acted := killed.lastDisruptiveIntent()
 				for _, cluster := range sim.clusterNames() {
@@ -78,7 +78,7 @@ func TestEveryClusterRecordsProgressOfCrashedRun(t *testing.T) {
 						killed.stepStartIndex(run.Step) < killed.stepStartIndex(acted) {
 						t.Errorf("killed at %s %d after starting %q: %s records %+v", point.op, point.nth, acted, cluster, run)
 					}
-					if acted != "" && run.Who != "" {
+					if acted != "" && run.User != "" {
 						recorded++
 					}
 				}

@@ -113,7 +113,7 @@ func TestNewTemplateDuringAnUnfinishedInstallation(t *testing.T) {
 			f.crashBeforeStep(f.prepareApply(withCure(w), "killed"), "east/release/bank")
 			f.mutateLocked(func() { f.violations = nil }) // the simulator does not expect an installation to find data
 			c := f.prepareApply(withCure(w), "resumed")
-			assert.Assert(f.t, len(c.plan.Refusals) == 0 && !c.plan.Promise.InForce, c.plan.Refusals)
+			assert.Assert(f.t, len(c.plan.Refusals) == 0 && !c.plan.Goal.Applies, c.plan.Refusals)
 			f.sickenAllUntilUpdated(w, unreadyButServing)
 			time.Sleep(10 * time.Minute)
 			assert.Assert(f.t, f.isCommitting())

@@ -283,13 +283,13 @@ func TestInClusterDNSCannotBeRemovedBehindLoadBalancers(t *testing.T) {
 		f.useSlowLoadBalancers()
 		f.mustApply(w, "install")
 		in := f.observeInput(w.withSharedDNS(), "shared")
-		record := &in.Observed[0].State.Record
+		record := &in.Observed[0].State.Stored
 		record.Inventory = append(slices.Clone(record.Inventory), regions.ObjectRef{
 			APIVersion: "apps/v1", Kind: "Deployment", Namespace: "bank", Name: regions.DNSServerName("bank"),
 		})
 		assert.Check(t, hasRefusal(planner.Build(in), "load-balancer-hairpin"))
 		for i := range in.Observed {
-			in.Observed[i].State.Record.Inventory = nil
+			in.Observed[i].State.Stored.Inventory = nil
 		}
 		assert.Check(t, !hasRefusal(planner.Build(in), "load-balancer-hairpin"))
 	})
@@ -590,7 +590,7 @@ func TestNetworkPolicyBlocksLoadBalancerSwitch(t *testing.T) {
 		f.useSlowLoadBalancers()
 		f.mustApply(w.withoutLoadBalancerSettings(), "install")
 		in := f.observeInput(w, "policy-exists")
-		record := &in.Observed[0].State.Record
+		record := &in.Observed[0].State.Stored
 		record.Inventory = append(slices.Clone(record.Inventory), regions.ObjectRef{
 			APIVersion: "networking.k8s.io/v1", Kind: "NetworkPolicy", Namespace: "bank", Name: "bank",
 		})

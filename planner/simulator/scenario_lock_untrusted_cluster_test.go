@@ -15,8 +15,8 @@ func TestForgedLockTermInOneCluster(t *testing.T) {
 	for name, forged := range map[string]regions.Term{
 		"maximum epoch":  {Epoch: math.MaxInt},
 		"high epoch":     {Epoch: math.MaxInt / 4},
-		"the only voter": {Epoch: 99, Electorate: regions.LockQuorum{Epoch: 99, Version: 1, Voters: []string{"west"}}},
-		"unknown voters": {Epoch: 99, Electorate: regions.LockQuorum{Epoch: 99, Version: 1, Voters: []string{"ghost", "phantom"}}},
+		"the only voter": {Epoch: 99, Quorum: regions.LockQuorum{Epoch: 99, Version: 1, Voters: []string{"west"}}},
+		"unknown voters": {Epoch: 99, Quorum: regions.LockQuorum{Epoch: 99, Version: 1, Voters: []string{"ghost", "phantom"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

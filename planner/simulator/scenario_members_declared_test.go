@@ -290,7 +290,7 @@ func TestDrainAndStopBeforeRemoval(t *testing.T) {
 			in := f.observeInput(three, "fewer")
 			for i := range in.Observed {
 				sets := slices.Clone(in.Observed[i].State.StatefulSets)
-				sets[0].DropsClaims, in.Observed[i].State.StatefulSets = true, sets
+				sets[0].DropsPVCs, in.Observed[i].State.StatefulSets = true, sets
 			}
 			assert.Assert(f.t, hasRefusal(planner.Build(in), "scale-down-deletes-pvcs"))
 		},

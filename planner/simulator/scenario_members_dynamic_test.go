@@ -55,7 +55,7 @@ func TestFailuresDuringMembershipChange(t *testing.T) {
 	clearRecordedChanges := func(f *testSimulator) {
 		f.mutateLocked(func() {
 			for _, c := range f.clusters {
-				c.stateConfigMap.Moves = nil
+				c.stateConfigMap.MembershipChanges = nil
 			}
 		})
 	}
@@ -73,7 +73,9 @@ func TestFailuresDuringMembershipChange(t *testing.T) {
 		"the volume of the learner's neighbour is wiped": halfway(three, five, isStartedLearner, replaced(five, west, wipe)),
 		"volume lost before the membership change": func(f *testSimulator) {
 			f.mustApply(three, "install")
-			f.runAndCrashWhen(f.prepareApply(five, "killed"), func() bool { return len(f.clusters["west"].stateConfigMap.Moves) > 0 })
+			f.runAndCrashWhen(f.prepareApply(five, "killed"), func() bool {
+				return len(f.clusters["west"].stateConfigMap.MembershipChanges) > 0
+			})
 			replaced(five, west, wipe)(f)
 			f.mustRun(f.prepareApply(five, "again"))
 			f.assertMembersConverged(five, 1)
@@ -98,7 +100,9 @@ func TestLostVolumeIsReplacedBeforePendingReplacement(t *testing.T) {
 	replacesLostFirst := func(w testTopology) func(*testSimulator) {
 		return func(f *testSimulator) {
 			f.mustApply(w, "install")
-			f.runAndCrashWhen(f.prepareReplace(w, first, "killed"), func() bool { return len(f.clusters["east"].stateConfigMap.Moves) > 0 })
+			f.runAndCrashWhen(f.prepareReplace(w, first, "killed"), func() bool {
+				return len(f.clusters["east"].stateConfigMap.MembershipChanges) > 0
+			})
 			f.assertRefused(f.prepareReplace(w, lost, "a healthy one"), "members-moving")
 			f.loseVolume(lost)
 			f.assertRefused(f.prepareReplace(w, first, "too early"), "breaks-promise")
@@ -138,9 +142,9 @@ func TestLearnerDoesNotReduceFaultTolerance(t *testing.T) {
 		f.runAndCrashWhen(f.prepareApply(fiveMemberEtcd(), "killed"),
 			f.anyMemberMatches(func(e *databaseMember) bool { return e.learner && e.started }))
 		for _, w := range []testTopology{threeMemberEtcd(), fiveMemberEtcd()} {
-			p := f.prepareApply(w, "again").plan.Promise
-			if !p.AtRest.Survives[regions.FailureRegion] || !p.Now.Survives[regions.FailureRegion] {
-				t.Errorf("steady state %s, now %s", p.AtRest, p.Now)
+			p := f.prepareApply(w, "again").plan.Goal
+			if !p.SteadyState.Survives[regions.FailureRegion] || !p.Now.Survives[regions.FailureRegion] {
+				t.Errorf("steady state %s, now %s", p.SteadyState, p.Now)
 			}
 		}
 	})
@@ -160,7 +164,7 @@ func TestQuorumMarginDuringReplacement(t *testing.T) {
 			states = append(states, o.State)
 		}
 		twoVoters := []regions.ReplicationRule{{Of: "the member list", Voters: 2}}
-		if now := planner.DisplayedFaultTolerance(twoVoters, in.Topology, states, nil); now.Slack != 0 {
+		if now := planner.DisplayedFaultTolerance(twoVoters, in.Topology, states, nil); now.QuorumMargin != 0 {
 			t.Errorf("two of two voters are up, but got %s", now)
 		}
 	})

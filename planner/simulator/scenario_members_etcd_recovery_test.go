@@ -94,7 +94,7 @@ func TestRecoverFromCorruptAlarm(t *testing.T) {
 			f.assertMembersConverged(w, -1)
 		}
 	}
-	recorded := func(f *testSimulator) bool { return len(f.clusters["east"].stateConfigMap.Moves) > 0 }
+	recorded := func(f *testSimulator) bool { return len(f.clusters["east"].stateConfigMap.MembershipChanges) > 0 }
 	killed := func(when func(*testSimulator) bool) func(*testSimulator) {
 		return func(f *testSimulator) {
 			f.markCorrupt(first)
@@ -106,7 +106,7 @@ func TestRecoverFromCorruptAlarm(t *testing.T) {
 			f.markCorrupt(first)
 			c := f.findCorruption(threeMemberEtcd())
 			assert.Assert(f.t, c != nil && slices.Equal(c.Replicas, []regions.ReplicaID{first}), "%+v", c)
-			assert.Equal(f.t, f.prepareReplace(threeMemberEtcd(), first, "dry run").plan.Promise.Now.Slack, 0)
+			assert.Equal(f.t, f.prepareReplace(threeMemberEtcd(), first, "dry run").plan.Goal.Now.QuorumMargin, 0)
 		}),
 		"the leader": recovers(fiveMemberEtcd(), 1, func(f *testSimulator) {
 			f.mutateLocked(func() { f.asEtcd().setLeader(first) })

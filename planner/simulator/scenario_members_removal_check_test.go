@@ -28,7 +28,7 @@ func TestRemovalCheckDuringPlanning(t *testing.T) {
 			f.setRegionLost("south", true)
 			time.Sleep(10 * time.Minute)
 			in := f.observeInput(fiveNodeCockroach(), "remove")
-			in.Without = []string{"r-south"}
+			in.ExcludedRegions = []string{"r-south"}
 			in = f.Observe(in)
 			f.assertRefused(f.preparePlan(in, planner.Build(in), "remove"), "removal-rejected")
 		},

@@ -154,7 +154,7 @@ func TestPauseStopsRunWithLaterRemoval(t *testing.T) {
 		f.mustApply(fiveNodeCockroach(), "install")
 		f.mutateLocked(f.pauseDeployment)
 		c := f.prepareApply(fiveNodeCockroach().withReplicas(1, 2, 2), "move")
-		assert.Check(t, !slices.ContainsFunc(c.plan.Outlook.Waits,
+		assert.Check(t, !slices.ContainsFunc(c.plan.Estimate.Waits,
 			func(a planner.ExpectedWait) bool { return a.For == planner.AwaitResume }))
 		f.assertStoppedByPause(f.runAndPauseAt(c, matchStepEvent(rollout.EventStepStart, planner.KindScale)), 0)
 	})

@@ -127,7 +127,7 @@ func TestScaleInProtection(t *testing.T) {
 			f.mustApply(seven.withScaleInProtection(), "install")
 			in, c := f.prepareApplyWithFlags(five, "save", func(in *planner.Input) { in.AllowRemoval = []string{"east", "north"} })
 			saved := planner.Save(c.plan, in)
-			assert.DeepEqual(f.t, saved.Basis.OverrideFlags(), []string{"--allow-removal east", "--allow-removal north"})
+			assert.DeepEqual(f.t, saved.Baseline.OverrideFlags(), []string{"--allow-removal east", "--allow-removal north"})
 			plan, _ := planner.ReplanSaved(saved, f.observeInput(five, "without the flag"))
 			assert.Check(f.t, hasRefusal(plan, codeRemovalNotAllowed))
 			plan, _ = planner.ReplanSaved(saved, in)
@@ -268,8 +268,8 @@ func TestForgedMembershipChangesAreIgnored(t *testing.T) {
 			f.mustApply(sevenNodeCockroach(), "install")
 			forge(f, regions.MemberLeaving, false, replicaIn("east", 2), replicaIn("north", 1))
 			in := f.observeInput(fiveNodeCockroach(), "full")
-			for i := range in.Room.Disks {
-				in.Room.Disks[i].Used, in.Room.Disks[i].Free = 1<<30, 0
+			for i := range in.Headroom.Disks {
+				in.Headroom.Disks[i].Used, in.Headroom.Disks[i].Free = 1<<30, 0
 			}
 			assert.Check(f.t, hasRefusal(planner.Build(in), "no-room"))
 		},

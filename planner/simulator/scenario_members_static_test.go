@@ -87,8 +87,8 @@ func TestStaticInstallCrashAfterQuorum(t *testing.T) {
 			}
 		})
 		again := f.prepareApply(etcdTopology(etcdImageV1), "second")
-		if !again.plan.Promise.InForce || again.plan.Promise.Now.Slack != 0 {
-			t.Errorf("the survival goal is %+v", again.plan.Promise)
+		if !again.plan.Goal.Applies || again.plan.Goal.Now.QuorumMargin != 0 {
+			t.Errorf("the survival goal is %+v", again.plan.Goal)
 		}
 		if err := again.executePlan(); err != nil {
 			t.Fatal(describeRunError(err))
@@ -104,10 +104,10 @@ func TestRegionLostWhileSoaking(t *testing.T) {
 		two := installEtcd(f, nil, "east/bank-0").withImage(etcdImageV2)
 		c := f.prepareApply(two, "update")
 		for _, s := range c.plan.Steps {
-			if s.Kind == planner.KindSoak && (s.Exposure == nil || !s.Exposure.Survives[regions.FailureRegion]) {
+			if s.Kind == planner.KindSoak && (s.FaultTolerance == nil || !s.FaultTolerance.Survives[regions.FailureRegion]) {
 				t.Errorf("step %s does not report tolerating the loss of a region", s.ID)
 			}
-			if s.Disruptive() && s.Exposure.Survives[regions.FailureNode] {
+			if s.Disruptive() && s.FaultTolerance.Survives[regions.FailureNode] {
 				t.Errorf("step %s overstates the fault tolerance", s.ID)
 			}
 		}

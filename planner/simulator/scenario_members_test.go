@@ -233,7 +233,7 @@ func TestScaleDownKeepingPVCNames(t *testing.T) {
 			f.assertRefused(f.prepareApply(few, "unsaid"), "volumes-denied")
 			f.mustRun(f.prepareApplyKeepingPVCNames(few, "said"))
 			f.assertMembersConverged(few, 2)
-			if retained := f.clusters["east"].observedState().Kept; len(retained) != 1 || !retained[0].Left {
+			if retained := f.clusters["east"].observedState().RetainedPVCs; len(retained) != 1 || !retained[0].HasReplicaName {
 				f.t.Errorf("east retains %+v", retained)
 			}
 			f.assertRefused(f.prepareApply(many, "more"), "claim-left")

@@ -132,7 +132,7 @@ func TestDrillsRequireSchedulableNodes(t *testing.T) {
 		in := f.observeInput(w, "drill")
 		for fault, refused := range map[planner.Fault]bool{planner.FaultRestart: true, planner.FaultStop: true, planner.FaultDNS: false} {
 			plan := planner.BuildDrill(in, planner.Drill{
-				What: "it", Fault: fault, Replicas: []regions.ReplicaID{unschedulableReplica()}, Hold: time.Minute,
+				What: "it", Fault: fault, Replicas: []regions.ReplicaID{unschedulableReplica()}, Duration: time.Minute,
 			})
 			if got := isRefusedAsUnschedulable(plan); got != refused {
 				t.Errorf("%s: refused for lack of a node: %t, %v", fault, got, plan.Refusals)

@@ -98,7 +98,7 @@ func TestNonVotingPoolIsUpdatedButNotCounted(t *testing.T) {
 		update := f.prepareApply(twoPoolTopology(imageV2, "cache"), "update")
 		for _, step := range slices.DeleteFunc(slices.Clone(update.plan.Steps), func(s planner.Step) bool { return !s.Disruptive() }) {
 			want := map[string]int{"bank": 0, "cache": 1}[step.Disrupts[0].Pool]
-			assert.Check(f.t, len(step.Disrupts) == 1 && step.Exposure.Slack == want && step.Exposure.Conditional, step)
+			assert.Check(f.t, len(step.Disrupts) == 1 && step.FaultTolerance.QuorumMargin == want && step.FaultTolerance.Conditional, step)
 		}
 		f.mustRun(update)
 		assert.Equal(f.t, len(f.disruptedReplicas()), 9)

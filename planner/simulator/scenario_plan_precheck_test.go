@@ -109,7 +109,8 @@ func TestKeepPVCNamesUnderAdmissionPolicy(t *testing.T) {
 			f.mustRun(f.prepareApplyKeepingPVCNames(fiveNodeCockroach(), "leave"))
 			f.assertMembersConverged(fiveNodeCockroach(), 2)
 			f.readLocked(func() {
-				assert.Check(f.t, len(f.clusters["east"].stateConfigMap.Left) == 1 && len(f.clusters["north"].stateConfigMap.Left) == 0)
+				assert.Check(f.t, len(f.clusters["east"].stateConfigMap.RetainedInPlace) == 1 &&
+					len(f.clusters["north"].stateConfigMap.RetainedInPlace) == 0)
 			})
 		}
 	}

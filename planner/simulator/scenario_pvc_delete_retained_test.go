@@ -50,7 +50,7 @@ func (f *testSimulator) prepareVolumesDelete(id string, names ...string) *prepar
 func (f *testSimulator) countPVs() (volumes, recorded int) {
 	f.mutateLocked(func() {
 		for _, c := range f.clusters {
-			volumes, recorded = volumes+len(c.pvs), recorded+len(c.stateConfigMap.Left)+len(c.stateConfigMap.Discarded)
+			volumes, recorded = volumes+len(c.pvs), recorded+len(c.stateConfigMap.RetainedInPlace)+len(c.stateConfigMap.Discarded)
 		}
 	})
 	return volumes, recorded
@@ -121,7 +121,7 @@ func TestDeleteRetainedPVCWithOriginalName(t *testing.T) {
 		f.mustApply(cockroachBeforeScaleDown(), "install")
 		f.mutateLocked(func() { f.clusters["east"].pvAccessDenied, f.clusters["west"].pvAccessDenied = true, true })
 		in := f.observeInput(fiveNodeCockroachAt(imageV1), "shrink")
-		in.LeaveClaims = true
+		in.KeepPVCNames = true
 		f.mustRun(f.preparePlan(in, planner.Build(in), "shrink"))
 		assert.DeepEqual(t, slices.Sorted(slices.Values(f.unusedVolumeNames())), []string{"east/data-bank-2", "west/data-bank-2"})
 
@@ -134,7 +134,7 @@ func TestDeleteRetainedPVCWithOriginalName(t *testing.T) {
 		})
 		assert.Assert(t, late.executePlan() != nil)
 		f.mutateLocked(func() {
-			assert.Check(t, f.clusters["west"].pvcs["data-bank-2"] != nil && len(f.clusters["east"].stateConfigMap.Left) == 0)
+			assert.Check(t, f.clusters["west"].pvcs["data-bank-2"] != nil && len(f.clusters["east"].stateConfigMap.RetainedInPlace) == 0)
 		})
 	})
 }
@@ -187,7 +187,8 @@ func TestReplaceRetainsLateBoundPVC(t *testing.T) {
 		c := f.preparePlan(in, plan, "replace")
 		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepDone && e.Kind == string(planner.KindMarkForReplacement) {
-				f.clusters["east"].stateConfigMap.Moves[0].Disks[0].Volume = "" // events are delivered with the simulator's mutex held
+				// events are delivered with the simulator's mutex held
+				f.clusters["east"].stateConfigMap.MembershipChanges[0].Disks[0].Volume = ""
 			}
 		}
 		f.mustRun(c)

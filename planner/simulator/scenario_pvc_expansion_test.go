@@ -102,7 +102,7 @@ func TestExpansionResumesAfterCSIDriverFailure(t *testing.T) {
 						continue
 					}
 					failed := f.mustFailAndGetStep(f.prepareApply(w.withVolumeSize("2Gi"), id))
-					assert.Check(f.t, failed.Cluster == "east" && failed.Payload.Claim == "data-bank-1", failed.ID)
+					assert.Check(f.t, failed.Cluster == "east" && failed.Payload.PVC == "data-bank-1", failed.ID)
 					assert.Check(f.t, len(f.replicasWithMatchingPVC(isExpanded)) == 4 &&
 						len(f.replicasWithMatchingPVC(isResizeRequested)) == 5 && len(f.recreatedStatefulSets()) == 0)
 				}

@@ -287,7 +287,7 @@ func TestUnlistedRetainedPVViolatesInvariant(t *testing.T) {
 		f.mustApply(fiveNodeCockroach(), "install")
 		f.runAndCrashAfterWrite(f.prepareReplace(fiveNodeCockroach(), replicaIn("east", 1), "killed"), "point-volume")
 		f.mutateLocked(func() {
-			f.clusters["east"].stateConfigMap.Moves, f.clusters["east"].stateConfigMap.Retained = nil, nil
+			f.clusters["east"].stateConfigMap.MembershipChanges, f.clusters["east"].stateConfigMap.Retained = nil, nil
 			checkRetainedPVsListed(f.Simulator)
 			assert.Check(t, len(f.violations) == 1, f.violations)
 			f.violations = nil

@@ -19,7 +19,7 @@ func replicaIn(cluster string, ordinal int) regions.ReplicaID {
 // prepareDiscardVolume prepares an apply with --discard-volume.
 func (f *testSimulator) prepareDiscardVolume(w testTopology, id regions.ReplicaID, run string) *preparedRun {
 	in := f.observeInput(w, run)
-	in.LoseDisk = id
+	in.DiscardVolume = id
 	return f.preparePlan(in, planner.Build(in), run)
 }
 

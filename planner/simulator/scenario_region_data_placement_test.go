@@ -48,8 +48,8 @@ func TestRegionExpansionWaitsForRangeRebalancing(t *testing.T) {
 			runStalledRegionExpansion(f, w)
 			f.mutateLocked(func() { f.asCockroachDB().stalled = false })
 			c := f.prepareApply(w.to, "again")
-			if findStepIndex(c.plan, isPlacementStep) < 0 || c.plan.Promise.AtRest.Survives[regions.FailureRegion] {
-				f.t.Errorf("the plan assumes %s, and has the steps %v", c.plan.Promise.AtRest, c.plan.Steps)
+			if findStepIndex(c.plan, isPlacementStep) < 0 || c.plan.Goal.SteadyState.Survives[regions.FailureRegion] {
+				f.t.Errorf("the plan assumes %s, and has the steps %v", c.plan.Goal.SteadyState, c.plan.Steps)
 			}
 			f.mustRun(c)
 			f.assertRegionExpansionComplete(w.from, w.to)
@@ -61,8 +61,8 @@ func TestRegionExpansionWaitsForRangeRebalancing(t *testing.T) {
 			plan := f.prepareApply(w.to, "update").plan
 			if at := findStepIndex(plan, isPlacementStep); at < 0 || at > findStepIndex(plan, planner.Step.Disruptive) ||
 				len(plan.Refusals) > 0 ||
-				len(regions.RulesAfterRebalancing(plan.Promise.Replication)) != len(plan.Promise.Replication) {
-				f.t.Errorf("steps %v, refusals %v, survival goal %+v", plan.Steps, plan.Refusals, plan.Promise)
+				len(regions.RulesAfterRebalancing(plan.Goal.Replication)) != len(plan.Goal.Replication) {
+				f.t.Errorf("steps %v, refusals %v, survival goal %+v", plan.Steps, plan.Refusals, plan.Goal)
 			}
 		},
 		"no region is evacuated meanwhile": func(f *testSimulator) {
@@ -70,7 +70,7 @@ func TestRegionExpansionWaitsForRangeRebalancing(t *testing.T) {
 			runStalledRegionExpansion(f, w)
 			in := f.observeInput(w.to, "evacuate")
 			unplaced := planner.BuildEvacuate(in, planner.Evacuation{Region: "r-east"})
-			in.Placing = &regions.RangePlacement{}
+			in.Placement = &regions.RangePlacement{}
 			if placed := planner.BuildEvacuate(in, planner.Evacuation{Region: "r-east"}); len(unplaced.Refusals) <= len(placed.Refusals) {
 				f.t.Errorf("refusals before rebalancing: %v, and after: %v", unplaced.Refusals, placed.Refusals)
 			}
@@ -93,9 +93,10 @@ func TestRegionExpansionWaitsForRangeRebalancing(t *testing.T) {
 			f.mustRun(f.prepareApply(w.from, "adopted"))
 			f.mustRun(f.prepareApply(w.to, "spread"))
 			in := f.observeInput(w.to, "look")
-			in.Placing = &regions.RangePlacement{Unknown: true}
-			if plan := planner.Build(in); findStepIndex(plan, isPlacementStep) < 0 || plan.Promise.AtRest.Survives[regions.FailureRegion] {
-				f.t.Errorf("without a query result: %v, %s", plan.Steps, plan.Promise.AtRest)
+			in.Placement = &regions.RangePlacement{Unknown: true}
+			if plan := planner.Build(in); findStepIndex(plan, isPlacementStep) < 0 ||
+				plan.Goal.SteadyState.Survives[regions.FailureRegion] {
+				f.t.Errorf("without a query result: %v, %s", plan.Steps, plan.Goal.SteadyState)
 			}
 			in.Replication = append(in.Replication, regions.ReplicationRule{Of: "DATABASE home", Voters: 5, OneRegion: true})
 			if plan := planner.Build(in); findStepIndex(plan, isPlacementStep) >= 0 || !strings.Contains(strings.Join(plan.Notes, " "),
@@ -137,8 +138,8 @@ func TestRegionExpansionValidatesUserCertificates(t *testing.T) {
 				missing: "no chain to a trusted CA",
 			},
 		} {
-			in.OwnSecrets.Certificates = map[regions.ReplicaID]planner.UserCertificate{
-				{Cluster: "east", Pool: "bank"}: {Shown: c.presented, File: c.file, Trusted: string(ca.Certificate())},
+			in.UserSecrets.Certificates = map[regions.ReplicaID]planner.UserCertificate{
+				{Cluster: "east", Pool: "bank"}: {Served: c.presented, File: c.file, Trusted: string(ca.Certificate())},
 			}
 			plan := planner.Build(in)
 			at := slices.IndexFunc(plan.Refusals, func(r planner.Refusal) bool { return r.Code == "certificate-names" })

@@ -155,8 +155,9 @@ func TestUpdateWhileEvacuated(t *testing.T) {
 func (f *testSimulator) prepareFailoverDrill(w testTopology, id string) *preparedRun {
 	in := f.observeInput(w, id)
 	drill := planner.Drill{
-		What: "region r-east", Evacuates: "r-east", Replicas: replicasInRegion(in, "r-east"), Before: time.Minute, Hold: 5 * time.Minute,
-		After: time.Minute,
+		What: "region r-east", Evacuates: "r-east", Replicas: replicasInRegion(in, "r-east"), Before: time.Minute,
+		Duration: 5 * time.Minute,
+		After:    time.Minute,
 	}
 	return f.prepareWithEvidence(in, id, func(in planner.Input) *planner.Plan {
 		return planner.BuildDrill(in, drill)

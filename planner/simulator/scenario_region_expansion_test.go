@@ -68,7 +68,7 @@ func (f *testSimulator) installAdoptedDatabase(w testTopology) {
 
 // withFaultToleranceCheck makes a run check after each step that the fault tolerance is no lower than before the run.
 func (f *testSimulator) withFaultToleranceCheck(c *preparedRun) *preparedRun {
-	before := c.plan.Promise.AtRest
+	before := c.plan.Goal.SteadyState
 	c.onEvent = func(e rollout.Event) {
 		if e.Type != rollout.EventStepDone {
 			return
@@ -98,13 +98,13 @@ func (f *testSimulator) runRegionExpansion(w regionExpansion) {
 	f.assertRegionExpansionComplete(w.from, w.to)
 	for _, e := range slices.Backward(c.events) {
 		if e.Health != nil {
-			if !e.Health.Exposure.Survives[regions.FailureRegion] {
-				f.t.Errorf("the run finally reports that the database %s", e.Health.Exposure)
+			if !e.Health.FaultTolerance.Survives[regions.FailureRegion] {
+				f.t.Errorf("the run finally reports that the database %s", e.Health.FaultTolerance)
 			}
 			break
 		}
 	}
-	if e := f.prepareApply(w.to, "look").plan.Promise.AtRest; !e.Survives[regions.FailureRegion] {
+	if e := f.prepareApply(w.to, "look").plan.Goal.SteadyState; !e.Survives[regions.FailureRegion] {
 		f.t.Errorf("at the end: %s", e)
 	}
 }

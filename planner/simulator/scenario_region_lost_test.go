@@ -155,7 +155,7 @@ func TestCrashDuringRemovalWithLostVolume(t *testing.T) {
 		func(f *testSimulator, k commandCase) *preparedRun { return k.prepareRun(f, "killed") },
 		func(f *testSimulator, k commandCase) {
 			c := k.prepareRun(f, "again")
-			if len(c.plan.Leavers) > 0 {
+			if len(c.plan.RemovedClusters) > 0 {
 				f.mustRun(c)
 			}
 			f.mustReplaceEach(k.target, "first", replicaIn("east", 1))
@@ -303,7 +303,7 @@ func TestHintsWithoutLockMajority(t *testing.T) {
 		for _, topology := range []testTopology{w, onlyEast} {
 			for _, excluded := range [][]string{nil, {"r-north", "r-west"}} {
 				in := f.observeInput(topology, "plan")
-				in.Without = excluded
+				in.ExcludedRegions = excluded
 				plan := planner.Build(in)
 				texts := plan.Notes
 				for _, r := range plan.Refusals {

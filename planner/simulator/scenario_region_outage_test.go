@@ -83,11 +83,11 @@ func TestMajorityOutageRequiresExcludeRegion(t *testing.T) {
 		if err := f.preparePlan(in, planner.Build(in), "alone").executePlan(); err == nil {
 			t.Error("the run proceeded with the lock of only one region")
 		}
-		in.Without = []string{"r-north", "r-east"}
+		in.ExcludedRegions = []string{"r-north", "r-east"}
 		if err := f.preparePlan(in, planner.Build(in), "given up").executePlan(); err != nil {
 			t.Error(describeRunError(err))
 		}
-		if got := f.clusters["west"].term.Electorate; len(got.Voters) != 3 || len(f.disruptedReplicas()) > 0 {
+		if got := f.clusters["west"].term.Quorum; len(got.Voters) != 3 || len(f.disruptedReplicas()) > 0 {
 			t.Errorf("the lock quorum is now %+v, and %v were taken down", got, f.disruptedReplicas())
 		}
 	})
@@ -198,12 +198,12 @@ func TestInteractiveRunReportsOutageWaitDeadline(t *testing.T) {
 				waitEvents = append(waitEvents, e)
 			}
 		}
-		c.work.ByHand = true
-		c.work.GoesOn = func(context.Context, string) bool { return time.Since(unreachableSince) > 2*time.Minute }
+		c.work.IsContinuedManually = true
+		c.work.CanContinueWithout = func(context.Context, string) bool { return time.Since(unreachableSince) > 2*time.Minute }
 		if err := c.executePlan(); err != nil {
 			t.Fatal(describeRunError(err))
 		}
-		if len(waitEvents) < 2 || waitEvents[0].Without || !waitEvents[len(waitEvents)-1].Without {
+		if len(waitEvents) < 2 || waitEvents[0].CanContinueWithout || !waitEvents[len(waitEvents)-1].CanContinueWithout {
 			t.Fatalf("told: %+v", waitEvents)
 		}
 		for _, e := range waitEvents {
@@ -235,7 +235,7 @@ func TestLockQuorumFollowsTopology(t *testing.T) {
 		more.edit = addFourthRegion
 		f.mustApply(more, "grow")
 		after := f.actualLockQuorum()
-		if after.Version != 3 || !slices.Equal(after.Voters, []string{"east", "north", "south", "west"}) || len(after.Former) > 0 {
+		if after.Version != 3 || !slices.Equal(after.Voters, []string{"east", "north", "south", "west"}) || len(after.PreviousVoters) > 0 {
 			t.Errorf("with a fourth region, the lock quorum is %+v, previously %+v", after, before)
 		}
 	})
@@ -290,7 +290,7 @@ func TestRunExitsToReplanWithoutUnreachableRegion(t *testing.T) {
 				unreachableSince = time.Now()
 			}
 		}
-		c.work.GoesOn = func(_ context.Context, unreachable string) bool {
+		c.work.CanContinueWithout = func(_ context.Context, unreachable string) bool {
 			plan := planner.Build(f.observeInput(two, "asked"))
 			return unreachable == "north" && len(plan.Refusals) == 0 && !plan.Empty()
 		}

@@ -29,7 +29,7 @@ func (f *testSimulator) assertClusterRemoved(w testTopology, cluster string) {
 	f.assertNoRestartsExcept()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if e := f.actualLockQuorum(); slices.Contains(slices.Concat(e.Voters, e.Former), cluster) {
+	if e := f.actualLockQuorum(); slices.Contains(slices.Concat(e.Voters, e.PreviousVoters), cluster) {
 		f.t.Errorf("%s still has a vote: %+v", cluster, e)
 	}
 	for _, name := range f.clusterNames() {
@@ -49,7 +49,7 @@ func (f *testSimulator) assertClusterCleanedUp(cluster string, retained int) {
 	state := c.observedState()
 	if !state.IsEmpty() || c.stateConfigMap.Exists || c.lease != (fakeLease{}) || c.term.Epoch > 0 ||
 		c.memberList != (regions.MemberList{}) ||
-		c.certificates != nil || len(c.dnsServer.tokens) > 0 || len(state.Kept) != retained {
+		c.certificates != nil || len(c.dnsServer.tokens) > 0 || len(state.RetainedPVCs) != retained {
 		f.t.Errorf("%s still has %+v\n%s", cluster, state, f.logTail())
 	}
 	for ref := range c.objects {
@@ -65,8 +65,8 @@ func (f *testSimulator) prepareApplyExcludingRegion(w testTopology, region, id s
 	f.t.Helper()
 	in := f.observeInput(w, id)
 	if slices.ContainsFunc(in.Topology.Spec.Regions, func(r regions.Region) bool { return r.Name == region }) {
-		in.Without = []string{region} // the CLI drops the flag once the region is no longer recorded
-		in = f.Observe(in)            // the database's dry run depends on the flag
+		in.ExcludedRegions = []string{region} // the CLI drops the flag once the region is no longer recorded
+		in = f.Observe(in)                    // the database's dry run depends on the flag
 	}
 	return f.withHistory(in, planner.Build(in), id)
 }
@@ -241,7 +241,7 @@ func TestUnreachableRegionRemovalIsRefused(t *testing.T) {
 		f.mutateLocked(func() { f.setUnreachable("south", true) })
 		unreachable := f.prepareApply(threeMemberEtcd(), "silent")
 		f.assertRefused(unreachable, "silent-cluster")
-		assert.Assert(t, !unreachable.plan.Promise.Now.Survives[regions.FailureRegion], "the region's members should count as down")
+		assert.Assert(t, !unreachable.plan.Goal.Now.Survives[regions.FailureRegion], "the region's members should count as down")
 		f.mutateLocked(func() { f.setUnreachable("south", false); f.setUnreachable("east", true) })
 		f.assertRefused(f.prepareApply(threeMemberEtcd(), "another"), "silent-cluster")
 		f.mutateLocked(func() {

@@ -71,7 +71,7 @@ func cleanUpCase(name string, w, file testTopology) commandCase {
 		verify: func(f *testSimulator) {
 			f.assertTombstones()
 			south, removed := f.clusters["south"].observedState(), f.clusters["east"].stateConfigMap.Removed
-			assert.Assert(f.t, south.IsEmpty() && south.Record.Restore == nil && len(south.Kept) == 2, "%+v", south)
+			assert.Assert(f.t, south.IsEmpty() && south.Stored.Restore == nil && len(south.RetainedPVCs) == 2, "%+v", south)
 			assert.Assert(f.t, len(removed) == 1 && len(removed[0].Volumes) == 2, "%+v", removed)
 		},
 	}
@@ -204,7 +204,7 @@ func TestSavedPlanCleansUpCluster(t *testing.T) {
 		}
 		in := observe()
 		saved := planner.Save(planner.Build(in), in)
-		assert.DeepEqual(t, saved.Basis.OverrideFlags(), []string{"--clean-up south"})
+		assert.DeepEqual(t, saved.Baseline.OverrideFlags(), []string{"--clean-up south"})
 		resume := func(id string) *preparedRun {
 			in := observe()
 			plan, drift := planner.ReplanSaved(saved, in)

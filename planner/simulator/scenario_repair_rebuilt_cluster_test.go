@@ -170,7 +170,7 @@ func TestRebuiltClusterDoesNotCountTowardsLockQuorum(t *testing.T) {
 		if got := refusalCodes(f.preparePlan(in, planner.Build(in), "alone")); !slices.Equal(got, []string{"no-majority"}) {
 			t.Errorf("refused with %v", got)
 		}
-		in.Without = []string{"r-north"}
+		in.ExcludedRegions = []string{"r-north"}
 		if got := refusalCodes(f.preparePlan(in, planner.Build(in), "without")); len(got) > 0 {
 			t.Errorf("without north: refused with %v", got)
 		}
@@ -213,7 +213,7 @@ func TestRestoreRebuiltRegionWithoutLockQuorum(t *testing.T) {
 		in.Returns, in.Rebuilt = []string{"r-east"}, map[string]string{"east": ""}
 		f.assertHint(f.preparePlan(in, planner.Build(in), "refused"), "no-majority",
 			"quorate region restore r-east --rebuilt east --exclude-region r-north")
-		in.Without = []string{"r-north"}
+		in.ExcludedRegions = []string{"r-north"}
 		f.mustRun(f.preparePlan(in, planner.Build(in), "restore"))
 		f.setUnreachable("north", false)
 		f.mustApply(w, "returned")

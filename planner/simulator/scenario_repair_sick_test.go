@@ -379,7 +379,7 @@ func TestFailedCertificateReloadIsReported(t *testing.T) {
 
 type neverPresented struct{ rollout.CertificateIssuer }
 
-func (neverPresented) Shown(context.Context, regions.ReplicaID, regions.CertificatesState) (bool, error) {
+func (neverPresented) PresentsCertificate(context.Context, regions.ReplicaID, regions.CertificatesState) (bool, error) {
 	return false, nil
 }
 
@@ -387,7 +387,7 @@ func TestRequireBackupDoesNotBlockRepairs(t *testing.T) {
 	w := postgresTopology().withArchive().withEdit(func(t *regions.Topology) { t.Spec.Rollout.RequireBackup = "24h" })
 	prepare := func(f *testSimulator, file testTopology) *preparedRun {
 		f.mutateLocked(func() {
-			f.queries.latestBackup = func() planner.Backup { return planner.Backup{Asked: true, Problem: "access denied"} }
+			f.queries.latestBackup = func() planner.Backup { return planner.Backup{WasQueried: true, Problem: "access denied"} }
 		})
 		return f.prepareWithEvidence(f.observeInput(file, "fix"), "fix", planner.Build)
 	}

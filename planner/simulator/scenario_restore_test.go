@@ -218,7 +218,7 @@ func TestReturnedSideCannotDeclareServingSideLost(t *testing.T) {
 		withoutEast := d.file.withoutLostClusters("east")
 		for _, excluded := range [][]string{nil, {"r-east"}} {
 			in := d.observeInput(withoutEast, "remove-east")
-			in.Without = excluded
+			in.ExcludedRegions = excluded
 			_ = d.preparePlan(in, planner.Build(in), "remove-east").executePlan()
 			d.mustPut("east", "c")
 		}

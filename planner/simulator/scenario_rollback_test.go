@@ -34,10 +34,10 @@ func (f *testSimulator) prepareRollback(w testTopology, to, id string) *prepared
 	if len(problems.Errors()) > 0 {
 		f.t.Fatal(problems)
 	}
-	in.Topology, in.Desired, in.Again, in.GoesBack = previous, desiredObjects(previous, f.opts), true, true
+	in.Topology, in.Desired, in.Reapply, in.IsRollback = previous, desiredObjects(previous, f.opts), true, true
 	in = f.Observe(in)
 	c := f.preparePlan(in, planner.Build(in), id)
-	c.work.By.TakesBack = target.Leaves
+	c.work.By.Reverts = target.Reverts
 	return c
 }
 
@@ -92,7 +92,7 @@ func TestRollbackAfterBadImage(t *testing.T) {
 		if plan := planner.Build(again); !hasRefusal(plan, "taken-back") {
 			t.Errorf("the rolled-back topology is accepted: %v", plan.Refusals)
 		}
-		again.Again = true
+		again.Reapply = true
 		if plan := planner.Build(again); len(plan.Refusals) > 0 {
 			t.Errorf("refused despite --reapply: %v", plan.Refusals)
 		}

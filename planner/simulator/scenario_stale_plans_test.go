@@ -152,7 +152,7 @@ func TestPlannedOutagesRepeatTheHealthCheck(t *testing.T) {
 			drill := f.prepareWithEvidence(f.observeInput(w, "drill"), "drill", func(in planner.Input) *planner.Plan {
 				return planner.BuildDrill(in, planner.Drill{
 					What: "region r-north", Fault: planner.FaultStop, Replicas: replicasInRegion(in, "r-north"),
-					Before: 2 * time.Minute, Hold: time.Minute,
+					Before: 2 * time.Minute, Duration: time.Minute,
 				})
 			})
 			drill.onEvent = func(e rollout.Event) {

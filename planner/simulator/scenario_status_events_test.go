@@ -31,8 +31,8 @@ func TestHealthEventsTrackUpdate(t *testing.T) {
 			if out > 1 {
 				t.Errorf("%d replicas are shown down at once", out)
 			}
-			if out > 0 && e.Health.Exposure.Slack >= healthEvents[0].Health.Exposure.Slack {
-				t.Errorf("with %d down, the quorum margin is still %d", out, e.Health.Exposure.Slack)
+			if out > 0 && e.Health.FaultTolerance.QuorumMargin >= healthEvents[0].Health.FaultTolerance.QuorumMargin {
+				t.Errorf("with %d down, the quorum margin is still %d", out, e.Health.FaultTolerance.QuorumMargin)
 			}
 			if i > 0 && i < len(healthEvents)-1 && e.Time.Sub(last.Time) < time.Second {
 				t.Errorf("two health snapshots within %s", e.Time.Sub(last.Time))

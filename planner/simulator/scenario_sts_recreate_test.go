@@ -163,7 +163,7 @@ func TestSavedPVCExpansionResumesAfterCrash(t *testing.T) {
 				f.runAndCrashWhen(c, f.isStatefulSetMissing)
 				f.mustResumeSavedPlan(test.to, saved, "again")
 				f.mustResumeSavedPlan(test.to, saved, "later")
-				if in.NewDisks {
+				if in.NewVolumesOnly {
 					f.mustRun(f.prepareReplaceAll(test.to, "replace"))
 				}
 				f.assertVolumesConverged(test.to)
@@ -177,12 +177,12 @@ func TestRehearseSavedPVCExpansion(t *testing.T) {
 	w := fiveNodeCockroach()
 	runVolumeScenario(t, expandOnline, w, func(f *testSimulator) {
 		for restarts, want := range map[bool]string{false: "5 3 0 []", true: "5 3 5 []"} {
-			in, c := f.prepareApplyWithFlags(w.withVolumeSize("2Gi"), "saved", func(in *planner.Input) { in.RestartToGrow = restarts })
+			in, c := f.prepareApplyWithFlags(w.withVolumeSize("2Gi"), "saved", func(in *planner.Input) { in.RestartToExpand = restarts })
 			saved := planner.Save(c.plan, in)
 			before, _ := InputBeforePlan(saved, in)
 			sim := New(in.Topology, Assumptions{
 				Start: testAssumptions.Start, Restart: time.Minute, UIDs: ClusterUIDs(saved),
-				GrowsAtMount: restarts,
+				ExpandsAtMount: restarts,
 			})
 			before = sim.Observe(before)
 			assert.NilError(f.t, sim.RunSetup(f.t.Context(), before, planner.Build(before)))
@@ -239,7 +239,8 @@ func (f *testSimulator) assertOneRetainedPVCPerReplica() {
 	defer f.mu.Unlock()
 	retained := map[regions.ReplicaID]int{}
 	for _, c := range f.clusters {
-		assert.Check(f.t, len(c.stateConfigMap.Moves) == 0, "%s records membership changes: %v", c.name, c.stateConfigMap.Moves)
+		assert.Check(f.t, len(c.stateConfigMap.MembershipChanges) == 0, "%s records membership changes: %v", c.name,
+			c.stateConfigMap.MembershipChanges)
 		for _, disk := range c.retainedPVCStates() {
 			retained[disk.Replica]++
 		}
@@ -266,7 +267,7 @@ func TestReplaceAllWithDownReplica(t *testing.T) {
 		runVolumeScenario(t, expandOnline, w, func(f *testSimulator) {
 			f.mustRun(f.prepareNewVolumesOnly(fast, "templates"))
 			f.runAndCrashWhen(f.prepareReplaceAll(fast, "killed"), func() bool {
-				return slices.ContainsFunc(f.clusters["west"].stateConfigMap.Moves,
+				return slices.ContainsFunc(f.clusters["west"].stateConfigMap.MembershipChanges,
 					func(m regions.MembershipChange) bool { return m.Ended })
 			})
 			steps := f.prepareReplaceAll(fast, "look").plan.Steps // the soak after the first replica is still pending

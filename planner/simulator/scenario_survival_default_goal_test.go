@@ -126,7 +126,7 @@ func TestOmittedGoalExemptions(t *testing.T) {
 			f.mustApply(lopsided.withoutGoal(), "install")
 			f.mustApply(balanced, "scale-up")
 			f.assertLowersTolerance(lopsided, regions.FailureZone)
-			_, rollback := f.prepareApplyWithFlags(lopsided.withoutGoal(), "rollback", func(in *planner.Input) { in.GoesBack = true })
+			_, rollback := f.prepareApplyWithFlags(lopsided.withoutGoal(), "rollback", func(in *planner.Input) { in.IsRollback = true })
 			f.mustRun(rollback)
 		},
 		"an evacuation, a drill and a destroy": func(f *testSimulator) {

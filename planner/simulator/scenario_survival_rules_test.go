@@ -34,7 +34,7 @@ func cockroachWithVoters(voters int, whileUpdating regions.Failure, east, west, 
 // mustRunWithLoweredGoal checks that the plan enforces the given goal and says so, and runs it.
 func (f *testSimulator) mustRunWithLoweredGoal(c *preparedRun, failure, whileUpdating regions.Failure) {
 	f.t.Helper()
-	assert.DeepEqual(f.t, c.plan.Promise.Achievable, &planner.AchievableGoal{Failure: failure, WhileUpdating: whileUpdating})
+	assert.DeepEqual(f.t, c.plan.Goal.Achievable, &planner.AchievableGoal{Failure: failure, WhileUpdating: whileUpdating})
 	assert.Check(f.t, slices.ContainsFunc(c.plan.Notes, func(note string) bool { return strings.Contains(note, "limited by") }),
 		c.plan.Notes)
 	f.mustRun(c)
@@ -74,7 +74,7 @@ func TestUpdateRunsDespitePinnedSystemRange(t *testing.T) {
 
 		// The lowered goal does not excuse a second replica being down, even if the pinned range is on neither.
 		members := regions.Membership{Layout: regions.DeclaredLayout(in.Topology), Down: map[regions.ReplicaID]bool{}}
-		members.Layout.Replication = plan.Promise.Replication
+		members.Layout.Replication = plan.Goal.Replication
 		tolerance := members.FaultTolerance(regions.ReplicaID{Cluster: "west", Pool: "bank"},
 			regions.ReplicaID{Cluster: "north", Pool: "bank"})
 		assert.Check(t, tolerance.HasQuorum() && plan.DisruptionViolation(tolerance) != "", tolerance)
@@ -89,7 +89,7 @@ func TestUnevenLayoutStaysOperable(t *testing.T) {
 		f.mustApply(w, "install")
 		evacuation := f.prepareEvacuate(w, "r-east", "evacuate")
 		f.assertRefused(evacuation, "drill-outage")
-		assert.Equal(t, evacuation.plan.Promise.AtRest.LimitedBy, survival.LimitSystemRanges)
+		assert.Equal(t, evacuation.plan.Goal.SteadyState.LimitedBy, survival.LimitSystemRanges)
 
 		w = w.withImage(imageV2)
 		f.mustRunWithLoweredGoal(f.prepareApply(w, "update"), regions.FailureZone, regions.FailureNone)
@@ -98,8 +98,8 @@ func TestUnevenLayoutStaysOperable(t *testing.T) {
 
 		balanced := cockroachWithVoters(3, regions.FailureNone, 3, 2, 1).withImage(imageV2)
 		f.mustApply(balanced, "scale-up")
-		goal := f.prepareApply(balanced, "plan").plan.Promise
-		assert.Check(t, goal.Achievable == nil && goal.AtRest.Survives[regions.FailureRegion], goal.AtRest)
+		goal := f.prepareApply(balanced, "plan").plan.Goal
+		assert.Check(t, goal.Achievable == nil && goal.SteadyState.Survives[regions.FailureRegion], goal.SteadyState)
 		f.assertRefused(f.prepareApplyAllowingRemoval(w, "scale-down", "west"), "breaks-promise")
 	})
 }
@@ -122,7 +122,7 @@ func TestNineVotersStayOperable(t *testing.T) {
 		f.mustApply(w, "install")
 		w = w.withImage(imageV2)
 		update := f.prepareApply(w, "update")
-		assert.Equal(t, update.plan.Promise.WhileUpdating, regions.FailureRegion)
+		assert.Equal(t, update.plan.Goal.WhileUpdating, regions.FailureRegion)
 		assert.Equal(t, update.plan.GoalDuringDisruption(), regions.FailureZone)
 		f.mustRunWithLoweredGoal(update, regions.FailureRegion, regions.FailureZone)
 		f.mustRunWithLoweredGoal(f.prepareRestart(w, "west/bank-0", "restart"), regions.FailureRegion, regions.FailureZone)

@@ -46,7 +46,7 @@ func TestToleranceIsUnknownAfterAFailedHealthCheck(t *testing.T) {
 				time.AfterFunc(time.Minute, func() { tt.end(c) })
 				assert.Assert(t, c.executePlan() != nil)
 				last := c.lastHealth()
-				assert.Assert(t, last.Unsure && last.HealthCheckFailed, "%+v", last)
+				assert.Assert(t, last.IsUnknown && last.HealthCheckFailed, "%+v", last)
 			})
 		})
 	}
@@ -63,7 +63,8 @@ func TestToleranceIsKnownOnceTheHealthCheckPassesAgain(t *testing.T) {
 		time.AfterFunc(time.Minute, func() { f.mutateLocked(func() { f.database.execDenied = nil }) })
 		assert.NilError(t, c.executePlan())
 		last := c.lastHealth()
-		assert.Assert(t, failed && !last.Unsure && !last.HealthCheckFailed && last.Exposure.Survives[regions.FailureRegion], "%+v", last)
+		assert.Assert(t, failed && !last.IsUnknown && !last.HealthCheckFailed &&
+			last.FaultTolerance.Survives[regions.FailureRegion], "%+v", last)
 	})
 }
 
@@ -87,7 +88,7 @@ func (f *testSimulator) mustEndWithoutQuorum(c *preparedRun) (*rollout.NoQuorumE
 	stopped, isStopped := errors.AsType[*rollout.StoppedError](err)
 	assert.Assert(f.t, isLost && isStopped, "the run ended with %v\n%s", err, f.logTail())
 	var runs []regions.RunRecord
-	f.readLocked(func() { runs = mustValue(f.clusters["west"].observedState().Record.Runs.List()) })
+	f.readLocked(func() { runs = mustValue(f.clusters["west"].observedState().Stored.Runs.List()) })
 	assert.Assert(f.t, runs[0].ID == c.work.Run && runs[0].Outcome == regions.OutcomeFailed, "%+v", runs[0])
 	return lost, stopped.Next
 }
@@ -120,7 +121,7 @@ func TestRunThatEndsWithoutQuorumFails(t *testing.T) {
 				assert.Assert(t, len(restore.plan.Refusals) == 0, "%+v", restore.plan.Refusals)
 				_ = restore.executePlan() // it stops at the wait for the failed node
 				time.Sleep(time.Minute)
-				assert.Assert(t, f.prepareApply(w, "next").plan.Promise.Now.HasQuorum())
+				assert.Assert(t, f.prepareApply(w, "next").plan.Goal.Now.HasQuorum())
 			})
 		})
 	}
@@ -163,7 +164,7 @@ func TestRunThatIsExpectedToEndWithoutQuorumSucceeds(t *testing.T) {
 		assert.NilError(t, c.executePlan())
 
 		c = f.preparePartitionRelease(w, "release", false, "west")
-		assert.Assert(t, len(c.plan.Steps) > 0 && !c.plan.Promise.Now.HasQuorum())
+		assert.Assert(t, len(c.plan.Steps) > 0 && !c.plan.Goal.Now.HasQuorum())
 		assert.NilError(t, c.executePlan())
 	})
 }

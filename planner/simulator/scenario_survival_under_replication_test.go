@@ -20,11 +20,11 @@ func TestNoFaultToleranceReportedWhileUnderReplicated(t *testing.T) {
 				if e.Type != rollout.EventHealth {
 					return
 				}
-				if e.Health.Unsure {
+				if e.Health.IsUnknown {
 					unsure++
 					return
 				}
-				if !e.Health.Exposure.Survives[regions.FailureRegion] {
+				if !e.Health.FaultTolerance.Survives[regions.FailureRegion] {
 					return
 				}
 				sure++
@@ -38,7 +38,7 @@ func TestNoFaultToleranceReportedWhileUnderReplicated(t *testing.T) {
 			if err := c.executePlan(); err != nil {
 				t.Fatal(describeRunError(err))
 			}
-			if last := c.events[len(c.events)-2]; sure == 0 || unsure == 0 || last.Health != nil && last.Health.Unsure {
+			if last := c.events[len(c.events)-2]; sure == 0 || unsure == 0 || last.Health != nil && last.Health.IsUnknown {
 				t.Errorf("%s: %d health snapshots are certain and %d uncertain, the last event is %+v", name, sure, unsure, last)
 			}
 		})

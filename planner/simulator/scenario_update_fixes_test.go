@@ -170,10 +170,10 @@ func TestRestartsForFixesAreDeferred(t *testing.T) {
 		"a required backup is missing": func(f *testSimulator) {
 			f.installWithLeader(w.withoutFixes())
 			in := f.observeInput(w.withEdit(func(t *regions.Topology) { t.Spec.Rollout.RequireBackup = "1h" }), "plan")
-			in.Backup = planner.Backup{Asked: true}
+			in.Backup = planner.Backup{WasQueried: true}
 			plan := planner.Build(in)
 			assert.Assert(f.t, len(plan.Refusals) == 0 && len(plan.Held) == 3 && len(disruptions(plan)) == 0 && !plan.Empty())
-			in.Backup.Ended = in.Now
+			in.Backup.Finished = in.Now
 			assert.DeepEqual(f.t, disruptions(planner.Build(in)), restartsForFixes)
 		},
 		"a region is evacuated, and its restore restarts no other": func(f *testSimulator) {
@@ -195,7 +195,7 @@ func TestOnlyAnApplyRestartsForFixes(t *testing.T) {
 			in := f.observeInput(w, "plan")
 			assert.DeepEqual(f.t, disruptions(planner.Build(in)), restartsForFixes)
 			rollback, scale := in, in
-			rollback.GoesBack, scale.KeepsDefaults = true, true
+			rollback.IsRollback, scale.KeepsDefaults = true, true
 			for _, plan := range []*planner.Plan{planner.BuildRenewal(in), planner.Build(rollback), planner.Build(scale)} {
 				assert.Assert(f.t, plan.Empty() && len(plan.Held) == 0, plan.Steps)
 			}

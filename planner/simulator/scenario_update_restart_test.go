@@ -141,7 +141,7 @@ func TestStoppedRestartResumes(t *testing.T) {
 		}
 		_ = second.executePlan() // fails because it is stopped
 		in, request := f.observeInput(w, "instead"), parseRestartScope(t, "north/bank-0")
-		request.Instead = true
+		request.AbandonsPrevious = true
 		f.mustRun(f.preparePlan(in, planner.BuildRestart(in, request), "instead"))
 		f.assertNoRestartRecorded()
 		if n := len(f.disruptedReplicas()); n != len(before)+2 {
@@ -329,7 +329,7 @@ func TestRestartWithOrderedReadyPolicy(t *testing.T) {
 			t.Errorf("the replica's pod is %q", now[above])
 		}
 		in, request := f.observeInput(w, "both"), parseRestartScope(t, "west")
-		request.Instead = true
+		request.AbandonsPrevious = true
 		f.mustRun(f.preparePlan(in, planner.BuildRestart(in, request), "both"))
 		f.assertConverged(w)
 	})

@@ -38,12 +38,12 @@ type Simulator struct {
 	memberOperations
 	changeCounters
 
-	containerName string                   // the database's container
-	preinstalling bool                     // a run is setting up the initial state
-	noInitCommand bool                     // the profile has no init hook
-	ca            certificates.Authorities // the CAs that issued the clusters' certificates
-	lostCA        string                   // the CA that the replicas trust, if no cluster has its key any more
-	availability  *availabilityTracker     // nil until a measurement starts
+	containerName string               // the database's container
+	preinstalling bool                 // a run is setting up the initial state
+	noInitCommand bool                 // the profile has no init hook
+	ca            certificates.CAs     // the CAs that issued the clusters' certificates
+	lostCA        string               // the CA that the replicas trust, if no cluster has its key any more
+	availability  *availabilityTracker // nil until a measurement starts
 	assumed       assumedData
 	onDisruption  func() // if set, called with the mutex held when a member stops, joins or leaves
 

@@ -133,7 +133,7 @@ func (f *testSimulator) observeInput(w testTopology, id string) planner.Input {
 		time.Sleep(time.Second)
 	}
 	if planner.NeedsPreviousTemplates(in) {
-		in.Former, in.FormerUntried = f.recordedTemplates(in)
+		in.PreviousTemplates, in.PreviousWasIncomplete = f.recordedTemplates(in)
 	}
 	f.mutateLocked(func() { f.logf("--- %s plans %s", id, w.image) })
 	return in
@@ -161,8 +161,9 @@ func (f *testSimulator) preparePlan(in planner.Input, plan *planner.Plan, id str
 	c := &preparedRun{simulatedRun: f.newRun(in, plan, id), plan: plan, stop: make(chan struct{}), sim: f}
 	c.work = c.simulatedRun.runConfig(in)
 	c.work.TopologyText = marshalTopology(f.t, regions.WithoutRemovedClusters(in.Topology))
-	c.work.By.Topology, c.work.By.Sets = regions.TopologyID(c.work.TopologyText), planner.RollbackDigest(in.Topology, in.Desired)
-	c.work.By.Untried = !plan.RollsOutTemplates()
+	c.work.By.Topology, c.work.By.StatefulSetsDigest = regions.TopologyID(c.work.TopologyText),
+		planner.RollbackDigest(in.Topology, in.Desired)
+	c.work.By.IsIncomplete = !plan.RollsOutTemplates()
 	c.work.Stop = c.stop
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c

@@ -69,19 +69,19 @@ type simulatedRun struct {
 
 func (r *simulatedRun) enginePorts() rollout.Ports {
 	ports := rollout.Ports{
-		Observer: r, Objects: objectsPort{r}, StatefulSets: statefulSetsPort{r}, Pods: podsPort{r}, Records: stateConfigMapPort{r},
-		Leases: leasesPort{r}, Fence: fencePort{r}, Evictions: evictionsPort{r}, Authority: r, Credentials: dnsCredentialsPort{r},
-		Certificates: certificatesPort{r}, HandingOn: certificatesPort{r}, Faults: faultsPort{r}, Removal: destroyPort{r}, Journal: r,
-		MemberLists: memberListsPort{r}, Volumes: volumeRetainerPort{r}, Withdrawal: clusterRemovalPort{r}, Now: r.sim.now,
-		Clock: r.sim.clock, Emit: r.emitEvent, NewNames: newNamesPort{r},
-		Disposal: volumeDeletionPort{r}, Resizing: expansionPort{r}, Retention: retainedPVManagerPort{r}, Deletions: deletionsPort{r},
+		Observer: r, Objects: objectsPort{r}, StatefulSets: statefulSetsPort{r}, Pods: podsPort{r}, State: stateConfigMapPort{r},
+		Leases: leasesPort{r}, Fence: fencePort{r}, Evictions: evictionsPort{r}, DNS: r, Credentials: dnsCredentialsPort{r},
+		Certificates: certificatesPort{r}, Distributor: certificatesPort{r}, Faults: faultsPort{r}, Destroyer: destroyPort{r}, Journal: r,
+		MemberLists: memberListsPort{r}, Volumes: volumeRetainerPort{r}, Cleaner: clusterRemovalPort{r}, Now: r.sim.now,
+		Clock: r.sim.clock, Emit: r.emitEvent, DNSNames: newNamesPort{r},
+		Discarder: volumeDeletionPort{r}, Expander: expansionPort{r}, Retention: retainedPVManagerPort{r}, Deletions: deletionsPort{r},
 	}
 	ports.Workspaces, ports.Attacher = workspacesPort{r}, volumeAttacherPort{r}
 	ports.Planner, ports.ConfigMaps, ports.Strategies = r, r, statefulSetsPort{r}
 	ports.Secrets, ports.Images, ports.Proxies, ports.Accounts = profilePort{r}, profilePort{r}, proxiesPort{r}, accountsPort{r}
 	ports.Webhooks, ports.Lender = evictionsPort{r}, leasesPort{r}
 	ports.Services, ports.Hairpin = loadBalancersPort{r}, loadBalancersPort{r}
-	ports.Files, ports.Own, ports.Imports = certificatesPort{r}, unsimulatedPort{}, unsimulatedPort{}
+	ports.MountedCertificates, ports.UserCertificates, ports.Imports = certificatesPort{r}, unsimulatedPort{}, unsimulatedPort{}
 	if r.isRecovery() {
 		ports.Volumes = recoveryRetainerPort{r}
 	}
@@ -91,8 +91,8 @@ func (r *simulatedRun) enginePorts() rollout.Ports {
 // unsimulatedPort stands in for the parts of a deployment that the simulator does not have.
 type unsimulatedPort struct{}
 
-// Own returns no certificate, which passes the checks.
-func (unsimulatedPort) Own(context.Context, regions.ReplicaID) planner.UserCertificate {
+// ReadUserCertificate returns no certificate, which passes the checks.
+func (unsimulatedPort) ReadUserCertificate(context.Context, regions.ReplicaID) planner.UserCertificate {
 	return planner.UserCertificate{}
 }
 

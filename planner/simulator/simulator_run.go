@@ -21,8 +21,8 @@ type Assumptions struct {
 	Restart time.Duration // how long a replica is down during a restart
 	// UIDs are the clusters' UIDs (see ClusterUIDs). Other clusters get generated ones.
 	UIDs map[string]string
-	// GrowsAtMount means that a file system is expanded only when its pod starts.
-	GrowsAtMount bool
+	// ExpandsAtMount means that a file system is expanded only when its pod starts.
+	ExpandsAtMount bool
 }
 
 // New returns an empty simulator with its own virtual clock. Its runs are deterministic.
@@ -40,7 +40,7 @@ func New(topology *regions.Topology, a Assumptions) *Simulator {
 	}, topology)
 	for name, c := range f.clusters {
 		c.uid = cmp.Or(a.UIDs[name], c.uid)
-		if a.GrowsAtMount {
+		if a.ExpandsAtMount {
 			c.driver.expansion = expandAtNextMount
 		}
 	}
@@ -126,7 +126,7 @@ func (f *Simulator) newRun(in planner.Input, plan *planner.Plan, id string) *sim
 		sim: f, id: id, input: in, lastIntents: map[string]journal.Entry{}, openSteps: map[string]journal.Entry{},
 		minResourceVersion: map[string]int{}, seenLeases: map[string]observedLease{},
 		steps:           map[string]planner.Step{},
-		skippedClusters: map[string]bool{}, excludedRegions: plan.Without, removedReplicas: plan.RemovedReplicas(),
+		skippedClusters: map[string]bool{}, excludedRegions: plan.ExcludedRegions, removedReplicas: plan.RemovedReplicas(),
 		startedWithoutQuorum: !f.lockAndCheckMajorityRunning(), planAcceptsOutage: plan.AcceptsOutage,
 	}
 	f.mutateLocked(func() {
@@ -140,7 +140,7 @@ func (f *Simulator) newRun(in planner.Input, plan *planner.Plan, id string) *sim
 	})
 	for _, s := range plan.Steps {
 		r.steps[s.ID] = s
-		r.revertsDrill = r.revertsDrill || s.Traits().BringsBack
+		r.revertsDrill = r.revertsDrill || s.Traits().RestoresReplicas
 		r.replacesVolume = r.replacesVolume || s.Payload.Replaces
 	}
 	for _, cluster := range slices.Concat(plan.UnavailableClusters(), plan.UntouchedRemovedClusters()) {
@@ -167,8 +167,8 @@ func recordsDatabase(s regions.StateConfigMap) bool {
 
 func (r *simulatedRun) runConfig(in planner.Input) rollout.RunConfig {
 	return rollout.RunConfig{
-		Run: r.id, By: regions.RunRecord{Who: "operator@machine", Command: "quorate apply", Version: "devel"}, Topology: in.Topology,
-		Profile: in.EffectiveProfile(), Desired: in.Desired, Former: in.Former, Slots: planner.SeedReplicas(in),
+		Run: r.id, By: regions.RunRecord{User: "operator@machine", Command: "quorate apply", Version: "devel"}, Topology: in.Topology,
+		Profile: in.EffectiveProfile(), Desired: in.Desired, PreviousTemplates: in.PreviousTemplates, Slots: planner.SeedReplicas(in),
 		Templates: planner.PlannedTemplates(in), LeaseTTL: r.sim.opts.leaseTTL, Term: in.LockTerm(), Heartbeat: r.sim.opts.heartbeat,
 	}
 }

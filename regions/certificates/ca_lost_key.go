@@ -33,7 +33,7 @@ func (a *CA) canSign(now time.Time) bool { return !a.IsKeyLost() && !a.IsExpired
 // CarryOverChains returns a cluster's current certificates for the first phase of replacing a CA whose key is lost, so that all replicas
 // trust the next CA before any presents a certificate from it. The next CA is appended to each chain; serving it proves that a replica
 // has loaded the new trust bundle. If ok is false, the next CA must issue new certificates.
-func (a Authorities) CarryOverChains(
+func (a CAs) CarryOverChains(
 	generation int, current map[string]string, wanted []Requirement, now time.Time,
 ) (chains map[string]string, ok bool) {
 	if !a.Present.IsKeyLost() || a.Next == nil || generation-a.Since != PhaseTrustBoth {

@@ -46,8 +46,8 @@ func GenerationRange(states []regions.ClusterState) (lowest, highest int) {
 	return lowest, highest
 }
 
-// Authorities holds a deployment's CA and, during a rotation, the next CA. The zero value has neither.
-type Authorities struct {
+// CAs holds a deployment's CA and, during a rotation, the next CA. The zero value has neither.
+type CAs struct {
 	Since   int // the generation in which Present became the CA
 	Present *CA
 	Next    *CA
@@ -55,7 +55,7 @@ type Authorities struct {
 
 // IssuingGeneration returns the requested generation, or the earliest one that can issue certificates if that is later, for example after
 // the clusters' recorded state was lost. If the current key is lost, the next CA must already be trusted.
-func (a Authorities) IssuingGeneration(generation int) int {
+func (a CAs) IssuingGeneration(generation int) int {
 	if a.Present.IsKeyLost() {
 		return max(generation, a.Since+PhaseTrustBoth)
 	}
@@ -63,9 +63,9 @@ func (a Authorities) IssuingGeneration(generation int) int {
 }
 
 // AtGeneration returns the CAs of a generation. It calls createCA when the next CA is first needed.
-func (a Authorities) AtGeneration(generation int, createCA func() (*CA, error)) (Authorities, error) {
+func (a CAs) AtGeneration(generation int, createCA func() (*CA, error)) (CAs, error) {
 	if generation >= a.Since+rotationPhaseCount && a.Next != nil {
-		a = Authorities{Since: a.Since + rotationPhaseCount, Present: a.Next}
+		a = CAs{Since: a.Since + rotationPhaseCount, Present: a.Next}
 	}
 	var err error
 	switch ahead := generation - a.Since; {
@@ -80,7 +80,7 @@ func (a Authorities) AtGeneration(generation int, createCA func() (*CA, error)) 
 
 // Issuer returns the CA that signs replica certificates in a generation. The next CA takes over early if the current one has expired or
 // its key is lost.
-func (a Authorities) Issuer(generation int, now time.Time) *CA {
+func (a CAs) Issuer(generation int, now time.Time) *CA {
 	if generation-a.Since == PhaseReissue || a.Next != nil && generation > a.Since && !a.Present.canSign(now) {
 		return a.Next
 	}
@@ -88,7 +88,7 @@ func (a Authorities) Issuer(generation int, now time.Time) *CA {
 }
 
 // TrustBundle returns the CAs that replicas trust in a generation, as PEM.
-func (a Authorities) TrustBundle(generation int) []byte {
+func (a CAs) TrustBundle(generation int) []byte {
 	if generation == a.Since {
 		return a.Present.Certificate()
 	}
@@ -96,7 +96,7 @@ func (a Authorities) TrustBundle(generation int) []byte {
 }
 
 // ForClients returns the CA that signs client certificates and the clients' trust bundle, given the lowest generation of all clusters.
-func (a Authorities) ForClients(lowest int) (issuer *CA, trusted []byte) {
+func (a CAs) ForClients(lowest int) (issuer *CA, trusted []byte) {
 	if a.Next == nil {
 		return a.Present, Encode(a.Present.chain)
 	}
@@ -107,9 +107,9 @@ func (a Authorities) ForClients(lowest int) (issuer *CA, trusted []byte) {
 	return issuer, Encode(slices.Concat(a.Next.chain, a.Present.chain))
 }
 
-// NewestAuthorities returns the most advanced copy, ignoring empty ones. The others must be equal to it or one step behind; otherwise ok
+// NewestCAs returns the most advanced copy, ignoring empty ones. The others must be equal to it or one step behind; otherwise ok
 // is false, and one and other index two unrelated copies.
-func NewestAuthorities(copies []Authorities) (newest Authorities, one, other int, ok bool) {
+func NewestCAs(copies []CAs) (newest CAs, one, other int, ok bool) {
 	for i, c := range copies {
 		if c.Present != nil && (newest.Present == nil || c.Since > newest.Since || c.Since == newest.Since && newest.Next == nil) {
 			newest, one = c, i
@@ -124,12 +124,12 @@ func NewestAuthorities(copies []Authorities) (newest Authorities, one, other int
 }
 
 // Equal reports whether two copies have the same generation and CAs.
-func (a Authorities) Equal(other Authorities) bool {
+func (a CAs) Equal(other CAs) bool {
 	return a.Since == other.Since && a.Present.Equal(other.Present) && (a.Next == nil && other.Next == nil || a.Next.Equal(other.Next))
 }
 
 // isSuccessorOf reports whether a equals before or follows from it in a rotation.
-func (a Authorities) isSuccessorOf(before Authorities) bool {
+func (a CAs) isSuccessorOf(before CAs) bool {
 	if a.Since == before.Since {
 		return a.Present.Equal(before.Present) && (before.Next == nil || before.Next.Equal(a.Next))
 	}
@@ -151,7 +151,7 @@ const (
 )
 
 // SecretData returns the data of the CA Secret, including private keys.
-func (a Authorities) SecretData() (map[string][]byte, error) {
+func (a CAs) SecretData() (map[string][]byte, error) {
 	out := map[string][]byte{}
 	for file, ca := range map[string]*CA{currentCAKeyPrefix: a.Present, nextCAKeyPrefix: a.Next} {
 		if ca == nil {
@@ -169,9 +169,9 @@ func (a Authorities) SecretData() (map[string][]byte, error) {
 	return out, nil
 }
 
-// ReadAuthorities parses the output of SecretData, or a Secret from `kubectl create secret tls`. Empty data means no CA.
-func ReadAuthorities(secret map[string][]byte) (Authorities, error) {
-	var a Authorities
+// ReadCAs parses the output of SecretData, or a Secret from `kubectl create secret tls`. Empty data means no CA.
+func ReadCAs(secret map[string][]byte) (CAs, error) {
+	var a CAs
 	if len(secret) == 0 {
 		return a, nil
 	}

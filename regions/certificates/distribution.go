@@ -23,7 +23,7 @@ func casInUse(t *regions.Topology, all []regions.ClusterState) []string {
 		}
 		recorded := all[at].Certificates
 		used := parseOrEmpty(recorded.Trusted)
-		if all[at].Record.Trust.Unproven == "" {
+		if all[at].Stored.Trust.Unproven == "" {
 			used = slices.DeleteFunc(used, func(ca *x509.Certificate) bool { return !issuedAnyOf(ca, recorded.Chains) })
 		}
 		out = append(out, string(Encode(used)))
@@ -63,8 +63,8 @@ func DropsCAAfterDistribution(t *regions.Topology, cluster string, all []regions
 	later := slices.Clone(all)
 	for i, s := range later {
 		if own := ExternallyIssued(t, s.Cluster, all); own != nil {
-			later[i].Certificates = &regions.CertificatesState{Trusted: own.Trusted, Chains: own.Chains, Brought: s.Certificates.Brought}
-			later[i].Record.Trust.Unproven = ""
+			later[i].Certificates = &regions.CertificatesState{Trusted: own.Trusted, Chains: own.Chains, Provided: s.Certificates.Provided}
+			later[i].Stored.Trust.Unproven = ""
 		}
 	}
 	return now != nil && ExternallyIssued(t, cluster, later).Trusted != now.Trusted
@@ -91,7 +91,7 @@ func bundleAvoidingRestart(t *regions.Topology, recorded *regions.CertificatesSt
 // only just have become obsolete.
 func TrustsAllRequiredCAs(t *regions.Topology, cluster string, all []regions.ClusterState) bool {
 	recorded, offered := recordedCertificates(all, cluster), ExternallyIssued(t, cluster, all)
-	return recorded != nil && offered != nil && !recorded.Gone && bundleContainsAll(recorded.Trusted, offered.Trusted)
+	return recorded != nil && offered != nil && !recorded.IsMissing && bundleContainsAll(recorded.Trusted, offered.Trusted)
 }
 
 // LoadsTrustOnlyAtStart reports whether replicas need a restart to load a new trust bundle.

@@ -11,9 +11,9 @@ import (
 
 // Expiry is when a certificate or a CA in its chain expires.
 type Expiry struct {
-	Cluster   string
-	At        time.Time
-	Authority string // subject of the expiring CA; empty if the certificate itself expires
+	Cluster string
+	At      time.Time
+	CA      string // subject of the expiring CA; empty if the certificate itself expires
 }
 
 // ExpiresAt returns when a certificate stops being valid against the trust bundle, or the zero time if it cannot be parsed.
@@ -35,7 +35,7 @@ func (h ClusterFiles) chainExpiry(file string) Expiry {
 func longestPathExpiry(c *x509.Certificate, intermediates, trusted []*x509.Certificate) Expiry {
 	own := Expiry{At: c.NotAfter}
 	if c.IsCA {
-		own.Authority = c.Subject.String()
+		own.CA = c.Subject.String()
 	}
 	if containsCertificate(trusted, c) {
 		return own

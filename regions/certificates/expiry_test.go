@@ -73,7 +73,7 @@ func TestChainExpiresWithItsCA(t *testing.T) {
 			Cluster: "use1", Certificates: &regions.CertificatesState{Trusted: test.trusted, Chains: map[string]string{"node": test.chain}},
 		}
 		got := certificates.EarliestExpiry([]regions.ClusterState{state})
-		if !got.At.Equal(fixedNow().AddDate(0, 0, test.days).Truncate(time.Second)) || (got.Authority != "") != test.authority ||
+		if !got.At.Equal(fixedNow().AddDate(0, 0, test.days).Truncate(time.Second)) || (got.CA != "") != test.authority ||
 			got.Cluster != "use1" {
 			t.Errorf("%s: %+v, want %d days", name, got, test.days)
 		}

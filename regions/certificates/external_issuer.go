@@ -73,7 +73,7 @@ func Bundle(texts ...string) string {
 func externalSecretState(all []regions.ClusterState, cluster string) *regions.CertificatesState {
 	for _, s := range all {
 		if s.Cluster == cluster && s.Certificates != nil {
-			return s.Certificates.Brought
+			return s.Certificates.Provided
 		}
 	}
 	return nil
@@ -104,7 +104,7 @@ func HasExternalChanges(t *regions.Topology, cluster string, all []regions.Clust
 // TrustChanged reports whether a cluster's desired trust bundle differs from the recorded one.
 func TrustChanged(t *regions.Topology, cluster string, all []regions.ClusterState) bool {
 	recorded, offered := recordedCertificates(all, cluster), ExternallyIssued(t, cluster, all)
-	return offered != nil && (recorded.Trusted != offered.Trusted || recorded.Gone && t.UsesCertManager())
+	return offered != nil && (recorded.Trusted != offered.Trusted || recorded.IsMissing && t.UsesCertManager())
 }
 
 // WasReissued reports whether a cluster's externally issued certificates differ from the recorded ones.

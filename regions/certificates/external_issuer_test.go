@@ -25,7 +25,7 @@ func statesWithExternalCertificates(t *testing.T, d *regions.Topology, cas map[s
 				external.Chains[want.File] = mustIssue(t, ca, want, fixedNow())
 			}
 		}
-		out = append(out, regions.ClusterState{Cluster: c.Name, Certificates: &regions.CertificatesState{Brought: external}})
+		out = append(out, regions.ClusterState{Cluster: c.Name, Certificates: &regions.CertificatesState{Provided: external}})
 	}
 	return out
 }
@@ -49,8 +49,8 @@ func TestExternalCARotationNeedsBothCAs(t *testing.T) {
 		used := statesWithExternalCertificates(t, d, map[string]*certificates.CA{"use1": previous, "euw1": previous, "euw2": previous})
 		states := statesWithExternalCertificates(t, d, map[string]*certificates.CA{"use1": test.by, "euw1": test.by, "euw2": test.by})
 		for i, s := range states {
-			s.Certificates.Trusted, s.Certificates.Chains = test.trustedNow, used[i].Certificates.Brought.Chains
-			s.Certificates.Brought.Trusted = test.trusted
+			s.Certificates.Trusted, s.Certificates.Chains = test.trustedNow, used[i].Certificates.Provided.Chains
+			s.Certificates.Provided.Trusted = test.trusted
 		}
 		if got := certificates.ValidateExternal(d, "use1", states, nil, fixedNow()); (len(got) == 0) != test.valid {
 			t.Errorf("%s: %v", what, got)

@@ -16,15 +16,15 @@ type TrustReport struct {
 	Cluster string
 	Replica string // pod name; empty for the state ConfigMap
 	Trusted string // PEM trust bundle; empty if not reported
-	Shown   string // PEM certificate that the replica serves, if any
-	Silent  string // why the replica reported nothing
+	Served  string // PEM certificate that the replica serves, if any
+	Problem string // why the replica reported nothing
 }
 
 // MajorityTrust is the trust bundle according to a majority of clusters.
 type MajorityTrust struct {
 	Trusted string // PEM; empty if no CA has a majority
-	// Told has one human-readable clause for each cluster's report.
-	Told []string
+	// Reports has one human-readable clause for each cluster's report.
+	Reports []string
 }
 
 // IncludesAny reports whether any of the PEM certificates is a trusted CA.
@@ -55,7 +55,7 @@ func ComputeMajorityTrust(reports []TrustReport) MajorityTrust {
 	for _, cluster := range clusters {
 		clusterReports := slices.DeleteFunc(slices.Clone(reports), func(w TrustReport) bool { return w.Cluster != cluster })
 		trusted, explanation := clusterTrustVote(cluster, clusterReports, known)
-		votes, out.Told = append(votes, trusted), append(out.Told, explanation)
+		votes, out.Reports = append(votes, trusted), append(out.Reports, explanation)
 	}
 	out.Trusted = string(Encode(certificatesInMajority(votes)))
 	return out
@@ -74,8 +74,8 @@ func clusterTrustVote(cluster string, reports []TrustReport, known []*x509.Certi
 	for _, w := range reports {
 		switch {
 		case w.Replica == "":
-		case w.Trusted == "" && w.Shown == "":
-			failure = w.Replica + ": " + w.Silent
+		case w.Trusted == "" && w.Served == "":
+			failure = w.Replica + ": " + w.Problem
 		default:
 			answers = append(answers, w.effectiveTrustedCAs(recorded, known))
 		}
@@ -96,7 +96,7 @@ func clusterTrustVote(cluster string, reports []TrustReport, known []*x509.Certi
 // effectiveTrustedCAs returns a replica's reported bundle if it contains the issuer of the served certificate. Otherwise the files were
 // unreadable or have changed since the replica loaded them, so it falls back to the recorded bundle, and then to the issuer alone.
 func (w TrustReport) effectiveTrustedCAs(recorded, known []*x509.Certificate) []*x509.Certificate {
-	served := parseOrEmpty(w.Shown)
+	served := parseOrEmpty(w.Served)
 	for _, candidates := range [][]*x509.Certificate{parseOrEmpty(w.Trusted), recorded} {
 		if len(served) == 0 || len(issuersAmong(served[0], candidates)) > 0 {
 			if len(candidates) > 0 {

@@ -27,7 +27,7 @@ func TestComputeMajorityTrust(t *testing.T) {
 		return string(pair.Certificate)
 	}
 	replica := func(cluster, trusted, shown string) TrustReport {
-		return TrustReport{Cluster: cluster, Replica: "bank-0", Trusted: trusted, Shown: shown, Silent: "refused"}
+		return TrustReport{Cluster: cluster, Replica: "bank-0", Trusted: trusted, Served: shown, Problem: "refused"}
 	}
 	record := func(cluster, trusted string) TrustReport { return TrustReport{Cluster: cluster, Trusted: trusted} }
 	for name, test := range map[string]struct {
@@ -67,7 +67,7 @@ func TestComputeMajorityTrust(t *testing.T) {
 		got := ComputeMajorityTrust(test.reports)
 		for authority, ca := range map[string]string{"the own": a, "the next": n, "another": o} {
 			if got.IncludesAny(ca) != slices.Contains(test.trusted, ca) {
-				t.Errorf("%s: %s authority is trusted: %t (%q)", name, authority, got.IncludesAny(ca), got.Told)
+				t.Errorf("%s: %s authority is trusted: %t (%q)", name, authority, got.IncludesAny(ca), got.Reports)
 			}
 		}
 	}
@@ -89,7 +89,7 @@ func TestKeylessCAIsKeptButNeverSigns(t *testing.T) {
 		if generation <= last || RotationPhase(generation) != PhaseTrustBoth || TrustChangeCount(generation) <= TrustChangeCount(last) {
 			t.Errorf("after generation %d comes %d", last, generation)
 		}
-		found, err := Authorities{Since: generation - 1, Present: previous}.AtGeneration(generation, func() (*CA, error) {
+		found, err := CAs{Since: generation - 1, Present: previous}.AtGeneration(generation, func() (*CA, error) {
 			return NewCA("bank", now, rand.Reader)
 		})
 		if err != nil {
@@ -99,7 +99,7 @@ func TestKeylessCAIsKeptButNeverSigns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		again, err := ReadAuthorities(content)
+		again, err := ReadCAs(content)
 		if err != nil || !again.Equal(found) || !again.Present.IsKeyLost() || again.Next.IsKeyLost() {
 			t.Errorf("it is read as %+v (%v)", again, err)
 		}

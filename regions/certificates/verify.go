@@ -120,7 +120,7 @@ func verifyChain(chain, trusted []*x509.Certificate, usage x509.ExtKeyUsage, now
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
 	switch {
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return explainUnknownAuthority(chain, trusted)
+		return explainUnknownCA(chain, trusted)
 	case ok && invalid.Reason == x509.Expired:
 		return describeValidityError(invalid.Cert, chain[0], now)
 	case ok && invalid.Reason == x509.IncompatibleUsage && usage == x509.ExtKeyUsageServerAuth:
@@ -136,8 +136,8 @@ const IncompleteChain = "has no chain to a trusted CA"
 
 const untrustedIssuer = "was issued by a CA that the replicas do not trust"
 
-// explainUnknownAuthority names the certificate that a chain lacks, if any.
-func explainUnknownAuthority(chain, trusted []*x509.Certificate) string {
+// explainUnknownCA names the certificate that a chain lacks, if any.
+func explainUnknownCA(chain, trusted []*x509.Certificate) string {
 	issuer, missing := regions.FindMissingIssuer(chain, trusted)
 	if !missing {
 		return untrustedIssuer

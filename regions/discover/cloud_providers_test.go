@@ -103,7 +103,7 @@ func withRegistry(c *Choices) { c.Registry, c.Release = "registry.example.com/te
 // With a registry, the file has everything that the in-cluster DNS servers need.
 func TestProposalsForCloudProviders(t *testing.T) {
 	unreadable := func(f *Facts) {
-		f.Pods, f.Services, f.NotLooked, f.Nodes = addresses.Pods{}, nil, []string{Nodes}, nil
+		f.Pods, f.Services, f.Forbidden, f.Nodes = addresses.Pods{}, nil, []string{Nodes}, nil
 		f.Classes = []Class{{Name: "local-path"}}
 	}
 	for name, test := range map[string]struct {

@@ -21,11 +21,11 @@ func (b *proposalBuilder) writeDNS(w *yamlWriter) {
 	w.writeComment(2, "Every replica advertises a DNS name in this zone, so the zone cannot be changed after installation.")
 	w.writeLinef("  dns:\n    zone: %s", yamlScalar(c.Zone))
 	switch {
-	case len(c.Authorities) > 0:
+	case len(c.DNSServers) > 0:
 		w.writeComment(4, "The authoritative DNS servers that you specified. A replica only counts as ready once each of them resolves "+
 			"its "+
 			"name.")
-		w.writeLinef("    authorities: %s", yamlFlowSequence(c.Authorities))
+		w.writeLinef("    authorities: %s", yamlFlowSequence(c.DNSServers))
 	case c.Registry != "":
 		b.writeInClusterDNS(w)
 	case b.allSandboxes():

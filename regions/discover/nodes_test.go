@@ -22,7 +22,7 @@ func TestNodesThatCanRunNoReplica(t *testing.T) {
 		"virtual":              {Node{Tainted: true}, zoneModePodLabel, "", 0},
 		"Linux without a zone": {Node{}, zoneModeNone, "topology.kubernetes.io/zone", 0},
 	} {
-		choices := newTestChoices(func(c *Choices) { c.Authorities = []string{"10.0.0.53:53"} })
+		choices := newTestChoices(func(c *Choices) { c.DNSServers = []string{"10.0.0.53:53"} })
 		p := Propose(choices, []Facts{newClusterFacts("a", "r1", func(f *Facts) { f.Nodes = append(f.Nodes, test.node) })}, nil)
 		top, problems := load.Parse(p.Text, "")
 		assert.Assert(t, len(problems.Errors()) == 0, "%s: %v", name, problems)

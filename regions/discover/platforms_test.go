@@ -93,7 +93,7 @@ func TestStorageClassNeedsItsDriver(t *testing.T) {
 			"", "auto", "",
 		},
 	} {
-		choices := newTestChoices(func(c *Choices) { c.Class, c.Authorities = test.flag, []string{"192.0.2.53:53"} })
+		choices := newTestChoices(func(c *Choices) { c.Class, c.DNSServers = test.flag, []string{"192.0.2.53:53"} })
 		facts := newClusterFacts("a", "r1", func(f *Facts) { f.Platform, f.Classes = test.platform, test.classes })
 		p := Propose(choices, []Facts{facts}, nil)
 		topology, problems := load.Parse(p.Text, "")
@@ -128,7 +128,7 @@ func TestLoadBalancersResolveOverlapOnOpenShift(t *testing.T) {
 
 func TestTooFewNodes(t *testing.T) {
 	for autoscaler, want := range map[string]string{"": "--replicas", "Karpenter": "--zones"} {
-		choices := newTestChoices(func(c *Choices) { c.Authorities, c.PreferProfileReplicas = []string{"192.0.2.53:53"}, true })
+		choices := newTestChoices(func(c *Choices) { c.DNSServers, c.PreferProfileReplicas = []string{"192.0.2.53:53"}, true })
 		p := Propose(choices, []Facts{newClusterFacts("a", "r1", func(f *Facts) { f.Nodes, f.Autoscaler = f.Nodes[:1], autoscaler })}, nil)
 		assert.Equal(t, p.Clusters[0].Replicas, 3)
 		assert.Assert(t, is.Len(p.Ahead, 1))

@@ -115,7 +115,7 @@ func (b *proposalBuilder) addClusterComments() {
 		f := &b.clusters[i]
 		f.remarks = append(f.remarks, fmt.Sprintf("Kubernetes %s, UID %s; %s.", cmp.Or(f.Version, "version unknown"), f.UID,
 			describeNodes(*f)))
-		for _, what := range f.facts.NotLooked {
+		for _, what := range f.facts.Forbidden {
 			f.remarks = append(f.remarks, fmt.Sprintf("The kubeconfig user lacks permission to list %s, so quorate did not check them.",
 				what))
 		}
@@ -166,7 +166,7 @@ func (b *proposalBuilder) buildProposal() Proposal {
 }
 
 func (b *proposalBuilder) usesInClusterDNS() bool {
-	return b.choices.Registry != "" && b.choices.Zone != "" && len(b.choices.Authorities) == 0
+	return b.choices.Registry != "" && b.choices.Zone != "" && len(b.choices.DNSServers) == 0
 }
 
 func (b *proposalBuilder) allSandboxes() bool {

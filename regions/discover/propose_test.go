@@ -54,7 +54,7 @@ func TestGoldenProposals(t *testing.T) {
 			newClusterFacts("use1", "us-east1", sandbox), newClusterFacts("usw1", "us-west1", sandbox), newClusterFacts("euw1",
 				"europe-west1", sandbox),
 		}, nil, true},
-		"authorities": {newTestChoices(func(c *Choices) { c.Authorities = []string{"10.0.0.53:53"} }), three, nil, true},
+		"authorities": {newTestChoices(func(c *Choices) { c.DNSServers = []string{"10.0.0.53:53"} }), three, nil, true},
 		"one-region":  {newTestChoices(), []Facts{newClusterFacts("prod", "us-east1")}, nil, true},
 		"left-out": {
 			newTestChoices(), []Facts{
@@ -71,7 +71,7 @@ func TestGoldenProposals(t *testing.T) {
 					f.Classes = []Class{{Name: "gp3", Default: true, Immediate: true}}
 				}),
 				newClusterFacts("b", "r2", func(f *Facts) {
-					f.NotLooked, f.Nodes, f.Classes = []string{Nodes, StorageClasses}, nil, nil
+					f.Forbidden, f.Nodes, f.Classes = []string{Nodes, StorageClasses}, nil, nil
 				}),
 				newClusterFacts("c", "R_3", func(f *Facts) {
 					f.Nodes[0].Region = "r9"
@@ -158,7 +158,7 @@ func TestLocalityModeChoice(t *testing.T) {
 		},
 	} {
 		if test.choices.Profile != "generic" {
-			test.choices.Authorities = []string{"10.0.0.53:53"}
+			test.choices.DNSServers = []string{"10.0.0.53:53"}
 		}
 		regionNamed := map[string]string{}
 		for _, f := range test.facts {
@@ -178,7 +178,7 @@ func TestLocalityModeChoice(t *testing.T) {
 func TestOldestKubernetesVersionIsWritten(t *testing.T) {
 	for version, want := range map[string]string{"v1.29.9-gke.1": "v1.29", "v1.30.0": ""} {
 		choices := newTestChoices()
-		choices.Authorities = []string{"10.0.0.53:53"}
+		choices.DNSServers = []string{"10.0.0.53:53"}
 		facts := []Facts{newClusterFacts("a", "r1"), newClusterFacts("b", "r2", func(f *Facts) { f.Version = version })}
 		top, problems := load.Parse(Propose(choices, facts, nil).Text, "")
 		if len(problems.Errors()) > 0 || top.Spec.MinKubernetesVersion != want {

@@ -277,7 +277,7 @@ func (b storageClassChooser) commonClasses() (common []string, all string) {
 }
 
 func (b storageClassChooser) couldListClasses(f ProposedCluster) bool {
-	return !slices.Contains(f.facts.NotLooked, StorageClasses)
+	return !slices.Contains(f.facts.Forbidden, StorageClasses)
 }
 
 func findStorageClass(f ProposedCluster, name string) (Class, bool) {

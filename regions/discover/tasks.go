@@ -20,7 +20,7 @@ func (b *proposalBuilder) imageAndDNSTasks() []string {
 	case b.usesInClusterDNS():
 		out = append(out, "push the two DNS server images to "+b.choices.Registry+", using the commands in the comment above "+
 			"spec.dns.publish")
-	case len(b.choices.Authorities) == 0 && !b.allSandboxes():
+	case len(b.choices.DNSServers) == 0 && !b.allSandboxes():
 		out = append(out, "configure a DNS server for the replicas' DNS names under spec.dns (the comment in the file lists the "+
 			"options). Without a DNS server, every plan is refused (no-authority)")
 	}
@@ -113,7 +113,7 @@ func (b *proposalBuilder) nodeTasks() []string {
 	var short []string
 	for _, f := range b.clusters {
 		nodes := len(untaintedNodes(f.facts))
-		if nodes < f.Replicas && f.facts.Autoscaler == "" && !slices.Contains(f.facts.NotLooked, Nodes) {
+		if nodes < f.Replicas && f.facts.Autoscaler == "" && !slices.Contains(f.facts.Forbidden, Nodes) {
 			short = append(short, fmt.Sprintf("%s has %d of %d", f.Cluster, nodes, f.Replicas))
 		}
 	}

@@ -25,8 +25,8 @@ type Facts struct {
 	Pods    addresses.Pods
 	// Services is nil if the Service addresses were not read.
 	Services *addresses.Services
-	// NotLooked lists the resources that RBAC did not allow reading: Nodes, StorageClasses.
-	NotLooked  []string
+	// Forbidden lists the resources that RBAC did not allow reading: Nodes, StorageClasses.
+	Forbidden  []string
 	Platform   regions.Platform
 	Kubeconfig KubeconfigEntry
 	// APIEndpoints are the ready endpoints of Service default/kubernetes.
@@ -47,7 +47,7 @@ type KubeconfigEntry struct {
 	Problem string
 }
 
-// The values of Facts.NotLooked.
+// The values of Facts.Forbidden.
 const (
 	Nodes          = "nodes"
 	StorageClasses = "storage classes"
@@ -96,8 +96,8 @@ type Choices struct {
 	Base      string // only for a profile without manifests
 	Image     string
 	Zone      string // the DNS zone
-	// Authorities lists the DNS servers (host:port) that already serve the zone.
-	Authorities []string
+	// DNSServers lists the DNS servers (host:port) that already serve the zone.
+	DNSServers []string
 	// Registry hosts quorate's images, such as registry.example.com/team. If it is set, a DNS server and the eviction
 	// webhook run in every cluster.
 	Registry string

@@ -61,7 +61,7 @@ func TestWebhookHealth(t *testing.T) {
 		{Degraded, func(w *regions.EvictionWebhookState) { w.Server.Credentials = []regions.Credential{{Due: "expired"}} }},
 	} {
 		w := &regions.EvictionWebhookState{
-			Server: regions.DNSServerState{Exists: true, Wanted: 2, Ready: 2},
+			Server: regions.DNSServerState{Exists: true, Desired: 2, Ready: 2},
 			Report: regions.EvictionWebhookReport{Probed: now, Reached: true, CertificateExpires: now.AddDate(1, 0, 0)},
 		}
 		c.edit(w)
@@ -92,7 +92,7 @@ func TestUnadmittedEvictions(t *testing.T) {
 	}{time.Minute: {Degraded, 1}, 2 * time.Hour: {Coordinated, 1}, 100 * time.Hour: {Coordinated, 0}} {
 		now := at.Add(age)
 		h := HealthOf(regions.ClusterState{Cluster: "a", Pods: []regions.PodState{{ID: id}}, Webhook: &regions.EvictionWebhookState{
-			Server: regions.DNSServerState{Exists: true, Wanted: 2, Ready: 2},
+			Server: regions.DNSServerState{Exists: true, Desired: 2, Ready: 2},
 			Report: regions.EvictionWebhookReport{Probed: now, Reached: true, CertificateExpires: now.AddDate(1, 0, 0)},
 		}}, []regions.ClusterState{witness, witness}, now)
 		assert.Check(t, h.State == want.state && len(h.Unadmitted) == want.listed, age)

@@ -95,8 +95,8 @@ func HealthOf(cluster regions.ClusterState, all []regions.ClusterState, now time
 			w.Server.Credentials[due].Due)
 	case h.CertificateExpires.Sub(now) < expiryWarning:
 		h.Problem = "its certificate expires on " + h.CertificateExpires.Format(time.DateOnly)
-	case w.Server.Ready < w.Server.Wanted:
-		h.Problem = fmt.Sprintf("%d of %d pods are ready", w.Server.Ready, w.Server.Wanted)
+	case w.Server.Ready < w.Server.Desired:
+		h.Problem = fmt.Sprintf("%d of %d pods are ready", w.Server.Ready, w.Server.Desired)
 	default:
 		h.State = Coordinated
 	}

@@ -48,8 +48,8 @@ func (s certificateStore) readCertManagerStatus(ctx context.Context, scope Scope
 			state.Renewed[file] = at
 		}
 	}
-	if state.Brought != nil {
-		state.Brought.Issuing = issuing
+	if state.Provided != nil {
+		state.Provided.Issuing = issuing
 	}
 	return nil
 }

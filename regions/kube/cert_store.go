@@ -50,7 +50,7 @@ func (s certificateStore) readCertificateState(ctx context.Context, scope Scope)
 	}
 	state := certStateFromConfigMap(public)
 	if scope.Certificates == CertificatesWithKeys && scope.CertificatesBrought {
-		state.Brought, err = s.readUserProvidedCerts(ctx, scope)
+		state.Provided, err = s.readUserProvidedCerts(ctx, scope)
 	}
 	if err != nil || scope.Certificates == CertificatesPublic || scope.CertificatesBrought && len(scope.CertificatesIssued) == 0 {
 		return state, err
@@ -108,7 +108,7 @@ func (s certificateStore) checkMountedSecret(ctx context.Context, scope Scope, d
 	found, err := s.readSecretAnnotation(ctx, scope, name, annotationCertDigest)
 	switch {
 	case apierrors.IsNotFound(err):
-		state.Unmounted, state.Gone = "Secret/"+name+" is missing", true
+		state.Unmounted, state.IsMissing = "Secret/"+name+" is missing", true
 	case apierrors.IsForbidden(err): // planning does not require access to Secrets
 		state.Forbidden = true
 	case err != nil:

@@ -42,7 +42,7 @@ type clusterInspector struct {
 }
 
 // Discover reads what is needed to generate an initial topology: the cluster's version, UID, platform, nodes, StorageClasses and
-// addresses. Resources that the credentials cannot read are listed in NotLooked.
+// addresses. Resources that the credentials cannot read are listed in Forbidden.
 func (s clusterInspector) Discover(ctx context.Context) (discover.Facts, error) {
 	out := discover.Facts{Context: s.name, Kubeconfig: s.describeKubeconfigEntry()}
 	var info clusterInfo
@@ -68,9 +68,9 @@ func (s clusterInspector) Discover(ctx context.Context) (discover.Facts, error) 
 		return discover.Facts{}, err
 	}
 	if info.nodesResourceVersion == "" {
-		out.NotLooked = append(out.NotLooked, discover.Nodes)
+		out.Forbidden = append(out.Forbidden, discover.Nodes)
 	}
-	slices.Sort(out.NotLooked)
+	slices.Sort(out.Forbidden)
 	out.SizesNodesForPods = slices.ContainsFunc(autoscalerAPIGroups(), func(known [2]string) bool { return known[1] == out.Autoscaler })
 	out.Nodes, out.Classes, out.Pods = toDiscoveredNodes(info.nodes), toDiscoveredClasses(classes), podAddresses(info.nodes, pods)
 	return out, nil
@@ -103,7 +103,7 @@ func (s clusterInspector) listStorageClasses(ctx context.Context, out *discover.
 		return err
 	})
 	if apierrors.IsForbidden(err) {
-		out.NotLooked = append(out.NotLooked, discover.StorageClasses)
+		out.Forbidden = append(out.Forbidden, discover.StorageClasses)
 		return nil, nil
 	}
 	return items, err

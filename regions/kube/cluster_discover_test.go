@@ -121,7 +121,7 @@ func TestDiscoverOnlyReads(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Context != "prod" || got.Version != "v1.36.0" || got.UID != "uid" || got.Sandbox || len(got.NotLooked) != 0 {
+	if got.Context != "prod" || got.Version != "v1.36.0" || got.UID != "uid" || got.Sandbox || len(got.Forbidden) != 0 {
 		t.Errorf("got %+v", got)
 	}
 	if len(got.Nodes) != 2 || got.Nodes[0].Name != "a" || !slices.Equal(got.Nodes[1].PodCIDRs, []string{"10.0.1.0/24"}) ||
@@ -146,7 +146,7 @@ func TestDiscoverReportsForbiddenResources(t *testing.T) {
 		},
 	}}
 	got, err := runDiscover(t, s)
-	if err != nil || !slices.Equal(got.NotLooked, []string{discover.Nodes, discover.StorageClasses}) {
+	if err != nil || !slices.Equal(got.Forbidden, []string{discover.Nodes, discover.StorageClasses}) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	s.responses = nil // even the version and the cluster UID are forbidden

@@ -21,7 +21,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// Names of resources that could not be listed, for [regions.ClusterResources.NotLooked].
+// Names of resources that could not be listed, for [regions.ClusterResources.Forbidden].
 const (
 	resourceNameNodes          = "nodes"
 	resourceNameAllPods        = "pods of all namespaces"
@@ -31,7 +31,7 @@ const (
 )
 
 // ReadResources concurrently reads the capacity and limits that the cluster offers a deployment. Forbidden resources are listed in
-// NotLooked. now is the local clock, for measuring skew.
+// Forbidden. now is the local clock, for measuring skew.
 func (s clusterInspector) ReadResources(ctx context.Context, namespace string, now func() time.Time) (regions.ClusterResources, error) {
 	resources := regions.ClusterResources{Cluster: s.name}
 	var nodes corev1.NodeList
@@ -68,8 +68,8 @@ func (s clusterInspector) ReadResources(ctx context.Context, namespace string, n
 	resources.Nodes, resources.StorageClasses = freeNodeCapacity(nodes.Items, pods.Items), toStorageClasses(classes.Items)
 	resources.Pods, resources.ClassZones = podAddresses(nodes.Items, pods.Items), allowedZonesByClass(classes.Items)
 	resources.Quotas, resources.Limits = toQuotas(quotas.Items), toContainerLimits(limits.Items)
-	resources.NotLooked = slices.DeleteFunc(forbidden, func(what string) bool { return what == "" })
-	slices.Sort(resources.NotLooked)
+	resources.Forbidden = slices.DeleteFunc(forbidden, func(what string) bool { return what == "" })
+	slices.Sort(resources.Forbidden)
 	return resources, err
 }
 

@@ -65,10 +65,10 @@ func (s credentialStore) credentialStatesFromConfigMap(ctx context.Context, scop
 	}
 	var metadata publishedTokenMetadata
 	if json.Unmarshal([]byte(stored.Data[publishedMetadataKey]), &metadata) != nil ||
-		scope.Authority.Now().Sub(metadata.Seen) > publishedMetadataMaxAge {
+		scope.DNSServer.Now().Sub(metadata.Seen) > publishedMetadataMaxAge {
 		return nil, false, nil
 	}
-	return credentialStatesFromMetadata(metadata.Credentials, *scope.Authority, func(cluster string) string {
-		return metadata.Credentials[cluster].renewalReason(scope.Authority.Watches[cluster], scope.Authority.Now())
+	return credentialStatesFromMetadata(metadata.Credentials, *scope.DNSServer, func(cluster string) string {
+		return metadata.Credentials[cluster].renewalReason(scope.DNSServer.Watches[cluster], scope.DNSServer.Now())
 	}), true, nil
 }

@@ -40,7 +40,7 @@ func TestCredentialsAreRenewedAfterBackupRestore(t *testing.T) {
 	if key := regions.CredentialsTokenKey("c1"); len(after.Data[key]) == 0 || string(after.Data[key]) == string(before.Data[key]) {
 		t.Error("the old token is still there")
 	}
-	if due := mustObserve(t, c, scope).Authority.CredentialFor("c1").Due; due != "" {
+	if due := mustObserve(t, c, scope).DNSServer.CredentialFor("c1").Due; due != "" {
 		t.Errorf("it is due: %s", due)
 	}
 }

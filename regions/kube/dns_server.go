@@ -50,7 +50,7 @@ type dnsServerReader struct {
 // readDNSServerState returns nil if the scope has no in-cluster DNS server. readable is false if its credentials could not be read; they
 // may still exist.
 func (a dnsServerReader) readDNSServerState(ctx context.Context, scope Scope) (state *regions.DNSServerState, readable bool, err error) {
-	if scope.Authority == nil {
+	if scope.DNSServer == nil {
 		return nil, true, nil
 	}
 	var account string
@@ -68,7 +68,7 @@ func (a dnsServerReader) readDNSServerState(ctx context.Context, scope Scope) (s
 		},
 		func() (err error) { deployment, err = a.credentials.getDNSServerDeployment(ctx, scope); return err },
 		func() (err error) {
-			if scope.Authority.Published {
+			if scope.DNSServer.Published {
 				credentials, readable, err = a.credentials.credentialStatesFromConfigMap(ctx, scope)
 			} else {
 				credentials, perClusterAccounts, readable, err = a.credentials.credentialStatesFromSecret(ctx, scope)
@@ -96,7 +96,7 @@ func (s credentialStore) credentialStatesFromSecret(ctx context.Context, scope S
 	case err != nil:
 		return nil, false, false, err
 	}
-	return decodeCredentials(secret).credentialStates(*scope.Authority), usesPerClusterAccounts(secret), true, nil
+	return decodeCredentials(secret).credentialStates(*scope.DNSServer), usesPerClusterAccounts(secret), true, nil
 }
 
 // sharedAccountUID returns the UID of the DNS server's shared ServiceAccount, or "" if it does not exist.
@@ -128,7 +128,7 @@ func toDNSServerState(d *appsv1.Deployment) *regions.DNSServerState {
 		wanted = int(*d.Spec.Replicas)
 	}
 	return &regions.DNSServerState{
-		Exists: true, Seen: d.Status.ObservedGeneration >= d.Generation, Wanted: wanted,
+		Exists: true, Seen: d.Status.ObservedGeneration >= d.Generation, Desired: wanted,
 		Updated: int(d.Status.UpdatedReplicas), Total: int(d.Status.Replicas), Ready: int(d.Status.ReadyReplicas),
 		Problem: replicaFailure(d),
 	}

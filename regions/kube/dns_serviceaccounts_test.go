@@ -48,20 +48,20 @@ func TestPerClusterServiceAccount(t *testing.T) {
 	now := time.Now()
 	scope := newInClusterDNSScope(t, c, namespace, func() time.Time { return now })
 	published := scope
-	publishedScope := *scope.Authority
-	publishedScope.Published, published.Authority = true, &publishedScope
-	if state := mustObserve(t, c, published); len(state.Authority.Credentials) > 0 || len(state.NotLooked) == 0 {
-		t.Errorf("before any report: %+v, not checked: %q", state.Authority, state.NotLooked)
+	publishedScope := *scope.DNSServer
+	publishedScope.Published, published.DNSServer = true, &publishedScope
+	if state := mustObserve(t, c, published); len(state.DNSServer.Credentials) > 0 || len(state.Forbidden) == 0 {
+		t.Errorf("before any report: %+v, not checked: %q", state.DNSServer, state.Forbidden)
 	}
 	scope.Holder = "c1"
-	g, err := c.IssueToken(t.Context(), scope, scope.Authority.Watches["c1"])
+	g, err := c.IssueToken(t.Context(), scope, scope.DNSServer.Watches["c1"])
 	if err == nil {
 		err = c.StoreGrants(t.Context(), scope, []TokenGrant{g})
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	observed := mustObserve(t, c, scope).Authority
+	observed := mustObserve(t, c, scope).DNSServer
 	credential := observed.CredentialFor("c1")
 	if credential.Due != "" || credential.Own == "" || credential.Own != observed.Accounts["c1"] ||
 		credential.Account != observed.Account ||
@@ -69,12 +69,12 @@ func TestPerClusterServiceAccount(t *testing.T) {
 		t.Errorf("seen: %+v", observed)
 	}
 	state := mustObserve(t, c, published)
-	if got := state.Authority.CredentialFor("c1"); got != credential || len(state.NotLooked) > 0 {
-		t.Errorf("reported: %+v, want %+v; not checked: %q", got, credential, state.NotLooked)
+	if got := state.DNSServer.CredentialFor("c1"); got != credential || len(state.Forbidden) > 0 {
+		t.Errorf("reported: %+v, want %+v; not checked: %q", got, credential, state.Forbidden)
 	}
 	now = now.Add(publishedMetadataMaxAge + time.Minute)
-	if state := mustObserve(t, c, published); len(state.NotLooked) == 0 {
-		t.Errorf("a stale report still counts: %+v", state.Authority)
+	if state := mustObserve(t, c, published); len(state.Forbidden) == 0 {
+		t.Errorf("a stale report still counts: %+v", state.DNSServer)
 	}
 	config := rest.AnonymousClientConfig(c.config)
 	config.BearerToken = string(g.token.value)

@@ -103,11 +103,11 @@ func TestSharedStateCoexistsWithCredentials(t *testing.T) {
 		t.Error("a Secret was made")
 	}
 	mustIssueAndStoreToken(t, c, scope)
-	due := mustObserve(t, c, scope).Authority.Credentials
+	due := mustObserve(t, c, scope).DNSServer.Credentials
 	if err := shared.Update(t.Context(), replaceStateWith("one", &current)); err != nil {
 		t.Fatal(err)
 	}
-	if after := mustObserve(t, c, scope).Authority.Credentials; !reflect.DeepEqual(after, due) {
+	if after := mustObserve(t, c, scope).DNSServer.Credentials; !reflect.DeepEqual(after, due) {
 		t.Errorf("credentials %+v, before %+v", after, due)
 	}
 	token := mustGetCredentialsSecret(t, c, namespace).Data["c1.token"]

@@ -167,9 +167,9 @@ func (r *TokenRenewer) requestNextToken(ctx context.Context, cluster, namespace,
 func (r *TokenRenewer) storePendingTokens(ctx context.Context) error {
 	for range maxSecretWriteAttempts {
 		scope := r.secretScope()
-		scope.Authority = &DNSServerScope{Watches: map[string]Endpoint{}, Now: r.scope.Now}
+		scope.DNSServer = &DNSServerScope{Watches: map[string]Endpoint{}, Now: r.scope.Now}
 		for cluster, entry := range r.lastRead.kubeconfigEntries {
-			scope.Authority.Watches[cluster] = endpointFromKubeconfig(entry)
+			scope.DNSServer.Watches[cluster] = endpointFromKubeconfig(entry)
 		}
 		err := r.localCluster.applyCredentials(ctx, scope, r.lastRead, slices.Collect(maps.Values(r.pending)))
 		if err == nil {

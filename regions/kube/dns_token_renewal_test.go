@@ -143,9 +143,9 @@ func newRenewalFixture(t *testing.T) *renewalFixture {
 		t.Fatal(err)
 	}
 	endpoint := Endpoint{Server: server.URL, CA: serverCertificatePEM(server)}
-	scope := Scope{Deployment: "bank", Namespace: "bank", Authority: &DNSServerScope{Watches: map[string]Endpoint{"euw1": endpoint}}}
+	scope := Scope{Deployment: "bank", Namespace: "bank", DNSServer: &DNSServerScope{Watches: map[string]Endpoint{"euw1": endpoint}}}
 	stored := decodeCredentials(emptySecret())
-	stored.mergeGrants(*scope.Authority, []TokenGrant{{
+	stored.mergeGrants(*scope.DNSServer, []TokenGrant{{
 		Cluster: "euw1", Account: "uid-1", Issued: issued, Expires: issued.Add(90 * oneDay), endpoint: endpoint,
 		token: &secretToken{[]byte("token-0")},
 	}})

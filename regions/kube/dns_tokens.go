@@ -104,7 +104,7 @@ func (s credentialStore) requestToken(ctx context.Context, namespace, name strin
 // Concurrent calls are safe, because writes are conditional and retried. Only if two calls both create the Secret can tokens be lost, and
 // those are then reissued. It returns a Conflict for a Secret that quorate did not write.
 func (s credentialStore) StoreGrants(ctx context.Context, scope Scope, grants []TokenGrant) error {
-	if scope.Authority == nil {
+	if scope.DNSServer == nil {
 		return fmt.Errorf("internal error: quorate tried to store credentials for an in-cluster DNS server in %s, but the topology has "+
 			"no such server. Report this bug in quorate", s.name)
 	}
@@ -139,7 +139,7 @@ func (s credentialStore) storeGrantsOnce(ctx context.Context, scope Scope, grant
 
 // applyCredentials writes the merged credentials, or returns ErrObjectChanged if the Secret has changed since it was read.
 func (s credentialStore) applyCredentials(ctx context.Context, scope Scope, current *credentialSet, grants []TokenGrant) error {
-	current.mergeGrants(*scope.Authority, grants)
+	current.mergeGrants(*scope.DNSServer, grants)
 	object, err := current.toSecret(scope)
 	if err != nil {
 		return fmt.Errorf("cluster %s: %w", s.name, err)
@@ -160,7 +160,7 @@ func (s credentialStore) enableMetadataPublishing(ctx context.Context, scope Sco
 		err = s.applyDNSServerObjects(ctx, scope, regions.CredentialStatusRBAC(scope.Deployment, scope.Namespace))
 	}
 	if err == nil {
-		err = s.publishTokenMetadata(ctx, scope, current, scope.Authority.Now())
+		err = s.publishTokenMetadata(ctx, scope, current, scope.DNSServer.Now())
 	}
 	if err != nil {
 		s.log.InfoContext(ctx, "failed to publish credential metadata; users who cannot read Secrets will not see which credentials "+

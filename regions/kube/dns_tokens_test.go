@@ -38,7 +38,7 @@ func newInClusterDNSScope(t *testing.T, c *Cluster, namespace string, now func()
 		t.Fatal(err)
 	}
 	scope := newTestScope(namespace)
-	scope.Authority = &DNSServerScope{Watches: map[string]Endpoint{"c1": endpoint}, Now: now}
+	scope.DNSServer = &DNSServerScope{Watches: map[string]Endpoint{"c1": endpoint}, Now: now}
 	return scope
 }
 
@@ -62,7 +62,7 @@ func mustObserve(t *testing.T, c *Cluster, scope Scope) regions.ClusterState {
 
 func mustIssueAndStoreToken(t *testing.T, c *Cluster, scope Scope) TokenGrant {
 	t.Helper()
-	g, err := c.IssueToken(t.Context(), scope, scope.Authority.Watches["c1"])
+	g, err := c.IssueToken(t.Context(), scope, scope.DNSServer.Watches["c1"])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,17 +76,17 @@ func TestCredentialsLifecycle(t *testing.T) {
 	c, namespace := newSandboxNamespace(t)
 	now := time.Now()
 	scope := newInClusterDNSScope(t, c, namespace, func() time.Time { return now })
-	if _, err := c.IssueToken(t.Context(), scope, scope.Authority.Watches["c1"]); err == nil ||
+	if _, err := c.IssueToken(t.Context(), scope, scope.DNSServer.Watches["c1"]); err == nil ||
 		!strings.Contains(err.Error(), regions.DNSServerName("bank")) {
 		t.Errorf("without a ServiceAccount: %v", err)
 	}
 	createDNSServerAccount(t, c, namespace)
 	before := mustObserve(t, c, scope)
-	if before.Authority.Account == "" || before.Authority.CredentialFor("c1").Due != regions.ReasonNeverIssued {
-		t.Fatalf("before: %+v", before.Authority)
+	if before.DNSServer.Account == "" || before.DNSServer.CredentialFor("c1").Due != regions.ReasonNeverIssued {
+		t.Fatalf("before: %+v", before.DNSServer)
 	}
 	g := mustIssueAndStoreToken(t, c, scope)
-	if g.Account != before.Authority.Account || time.Until(g.Expires) < 24*time.Hour || time.Since(g.Issued).Abs() > time.Minute {
+	if g.Account != before.DNSServer.Account || time.Until(g.Expires) < 24*time.Hour || time.Since(g.Issued).Abs() > time.Minute {
 		t.Errorf("grant %+v", g)
 	}
 	secret := mustGetCredentialsSecret(t, c, namespace)
@@ -97,12 +97,12 @@ func TestCredentialsLifecycle(t *testing.T) {
 	if len(secret.ManagedFields) != 1 || secret.ManagedFields[0].Manager != ManagerQuorate {
 		t.Errorf("managers %v", secret.ManagedFields)
 	}
-	after := mustObserve(t, c, scope).Authority.CredentialFor("c1")
+	after := mustObserve(t, c, scope).DNSServer.CredentialFor("c1")
 	if after.Due != "" || after.Account != g.Account || !after.Expires.Equal(g.Expires) {
 		t.Errorf("after: %+v", after)
 	}
 	now = g.Issued.Add(g.Expires.Sub(g.Issued) * 2 / 3)
-	if late := mustObserve(t, c, scope).Authority.CredentialFor("c1"); !strings.HasPrefix(late.Due, "expires ") {
+	if late := mustObserve(t, c, scope).DNSServer.CredentialFor("c1"); !strings.HasPrefix(late.Due, "expires ") {
 		t.Errorf("late: %+v", late)
 	}
 	assertAuthenticatesAsDNSServer(t, secret)
@@ -136,8 +136,8 @@ func TestStoreGrantsKeepsTokensOfOtherClusters(t *testing.T) {
 	c, namespace := newSandboxNamespace(t)
 	createDNSServerAccount(t, c, namespace)
 	scope := newInClusterDNSScope(t, c, namespace, time.Now)
-	endpoint := scope.Authority.Watches["c1"]
-	scope.Authority.Watches["c2"], scope.Authority.Watches["c3"] = endpoint, endpoint
+	endpoint := scope.DNSServer.Watches["c1"]
+	scope.DNSServer.Watches["c2"], scope.DNSServer.Watches["c3"] = endpoint, endpoint
 	g, err := c.IssueToken(t.Context(), scope, endpoint)
 	if err != nil {
 		t.Fatal(err)
@@ -147,14 +147,14 @@ func TestStoreGrantsKeepsTokensOfOtherClusters(t *testing.T) {
 	if err := c.StoreGrants(t.Context(), scope, []TokenGrant{second, third}); err != nil {
 		t.Fatal(err)
 	}
-	delete(scope.Authority.Watches, "c3")
-	if extra := mustObserve(t, c, scope).Authority.Credentials; len(extra) != 3 || !extra[2].Extra || extra[2].Cluster != "c3" {
+	delete(scope.DNSServer.Watches, "c3")
+	if extra := mustObserve(t, c, scope).DNSServer.Credentials; len(extra) != 3 || !extra[2].Extra || extra[2].Cluster != "c3" {
 		t.Errorf("c3 is not extra: %+v", extra)
 	}
 	if err := c.StoreGrants(t.Context(), scope, []TokenGrant{g}); err != nil {
 		t.Fatal(err)
 	}
-	state := mustObserve(t, c, scope).Authority
+	state := mustObserve(t, c, scope).DNSServer
 	if len(state.Credentials) != 2 || state.CredentialFor("c1").Due != "" || state.CredentialFor("c2").Due != "" {
 		t.Errorf("known: %+v", state.Credentials)
 	}
@@ -171,7 +171,7 @@ func TestConcurrentStoreGrantsLosesNoTokens(t *testing.T) {
 	g := mustIssueAndStoreToken(t, c, scope)
 	const writers = 6
 	for i := range writers {
-		scope.Authority.Watches[fmt.Sprint("p", i)] = scope.Authority.Watches["c1"]
+		scope.DNSServer.Watches[fmt.Sprint("p", i)] = scope.DNSServer.Watches["c1"]
 	}
 	errs := make(chan error, writers)
 	for i := range writers {
@@ -186,7 +186,7 @@ func TestConcurrentStoreGrantsLosesNoTokens(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	for _, known := range mustObserve(t, c, scope).Authority.Credentials {
+	for _, known := range mustObserve(t, c, scope).DNSServer.Credentials {
 		if known.Due != "" {
 			t.Errorf("%s is due: %s", known.Cluster, known.Due)
 		}
@@ -202,7 +202,7 @@ func TestStoreGrantsRefusesForeignSecret(t *testing.T) {
 		"metadata": map[string]any{"name": regions.CredentialsSecretName("bank"), "namespace": namespace},
 		"data":     map[string]any{"kubeconfig": "dGhlaXJz"}, // "theirs"
 	}, "somebody", false)
-	g, err := c.IssueToken(t.Context(), scope, scope.Authority.Watches["c1"])
+	g, err := c.IssueToken(t.Context(), scope, scope.DNSServer.Watches["c1"])
 	if err != nil {
 		t.Fatal(err)
 	}

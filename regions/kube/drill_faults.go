@@ -42,10 +42,10 @@ type Fault struct {
 	Deployment, Namespace string
 	Pods                  []string // the pods to kill or isolate
 	// Stay keeps the pods down by blocking pod creation in the namespace until the fault ends.
-	Stay  bool
-	Image string        // the database image, for pods that never run
-	Sets  []string      // the StatefulSets that recreate the pods
-	Lasts time.Duration // how long the fault lasts without renewal
+	Stay         bool
+	Image        string        // the database image, for pods that never run
+	StatefulSets []string      // the StatefulSets that recreate the pods
+	Duration     time.Duration // how long the fault lasts without renewal
 }
 
 // drillLabel is set on all objects of a drill. Its value is the deployment's name.
@@ -172,7 +172,7 @@ func (s faultInjector) killPods(ctx context.Context, f Fault) error {
 
 // RenewFault extends a fault. It takes the time since the fault began as a duration, because the cluster's clock may be skewed.
 func (s faultInjector) RenewFault(ctx context.Context, f Fault, elapsed time.Duration) error {
-	patch := fmt.Sprintf(`{"spec":{"activeDeadlineSeconds":%d}}`, ceilSeconds(elapsed+f.Lasts))
+	patch := fmt.Sprintf(`{"spec":{"activeDeadlineSeconds":%d}}`, ceilSeconds(elapsed+f.Duration))
 	err := s.doWithRetry(ctx, "renew Job/"+f.Namespace+"/"+f.objectName(), func(ctx context.Context) error {
 		_, err := s.clientset.BatchV1().Jobs(f.Namespace).Patch(ctx, f.objectName(), types.MergePatchType, []byte(patch),
 			metav1.PatchOptions{FieldManager: ManagerQuorate})
@@ -208,7 +208,7 @@ func (s faultInjector) EndFault(ctx context.Context, f Fault) error {
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
-	for _, sts := range f.Sets {
+	for _, sts := range f.StatefulSets {
 		if err := s.requeueStatefulSet(ctx, f.Namespace, sts); err != nil && !apierrors.IsNotFound(err) {
 			return err
 		}
@@ -252,7 +252,7 @@ func (f Fault) objectLabels() map[string]string { return map[string]string{drill
 
 // deadlineJob returns a Job that runs no pods and fails unless it is renewed.
 func (f Fault) deadlineJob() *batchv1.Job {
-	zero, duration := int32(0), ceilSeconds(f.Lasts)
+	zero, duration := int32(0), ceilSeconds(f.Duration)
 	return &batchv1.Job{
 		ObjectMeta: metav1.ObjectMeta{Name: f.objectName(), Namespace: f.Namespace, Labels: f.objectLabels()},
 		Spec: batchv1.JobSpec{

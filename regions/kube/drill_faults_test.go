@@ -23,7 +23,7 @@ func installDatabaseWithFault(t *testing.T, duration time.Duration) (*Cluster, F
 	}
 	f := Fault{
 		Deployment: "bank", Namespace: namespace, Pods: []string{"db-0", "db-1"}, Stay: true, Image: "quorate.test/none",
-		Sets: []string{"a-former-one", "db"}, Lasts: duration,
+		StatefulSets: []string{"a-former-one", "db"}, Duration: duration,
 	}
 	eventually(t, "two pods", func() bool { return countDatabasePods(t, c, f) == 2 })
 	for range 2 { // BeginFault is idempotent
@@ -34,7 +34,7 @@ func installDatabaseWithFault(t *testing.T, duration time.Duration) (*Cluster, F
 	if n := countDatabasePods(t, c, f); n != 1 { // only the wakeup pod remains
 		t.Fatalf("%d pods still exist", n)
 	}
-	if state, err := c.Observe(t.Context(), Scope{Deployment: f.Deployment, Namespace: f.Namespace, Pools: f.Sets}); err != nil ||
+	if state, err := c.Observe(t.Context(), Scope{Deployment: f.Deployment, Namespace: f.Namespace, Pools: f.StatefulSets}); err != nil ||
 		len(state.Pods) > 0 {
 		t.Fatalf("the alarm counts as a replica: %+v (%v)", state.Pods, err)
 	}
@@ -72,7 +72,7 @@ func TestFaultExpiresWithoutRenewal(t *testing.T) {
 	t.Parallel()
 	start := time.Now()
 	c, f := installDatabaseWithFault(t, time.Hour) // a short fault could expire during the setup
-	f.Lasts = 6 * time.Second
+	f.Duration = 6 * time.Second
 	renewed := time.Now() // before the request, whose duration counts towards the 6s
 	if err := c.RenewFault(t.Context(), f, renewed.Sub(start)); err != nil {
 		t.Fatal(err)

@@ -34,7 +34,7 @@ func (s faultInjector) createWakeupPods(ctx context.Context, f Fault, quota *cor
 	if quota == nil {
 		return nil // the run that created the quota also created the pods
 	}
-	for _, name := range f.Sets {
+	for _, name := range f.StatefulSets {
 		sts, err := getObject(ctx, s.connection, "StatefulSet", s.clientset.AppsV1().StatefulSets, f.Namespace, name)
 		if apierrors.IsNotFound(err) {
 			continue

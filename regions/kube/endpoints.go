@@ -25,8 +25,8 @@ func toProxiesState(scope Scope, deployment *appsv1.Deployment, pods []*corev1.P
 	}
 	d := toDNSServerState(deployment)
 	state := &regions.ProxiesState{
-		Exists: d.Exists, Wanted: d.Wanted, Pending: d.NotReadyReason(),
-		Updating: d.Exists && (!d.Seen || d.Updated < d.Wanted || d.Total > d.Wanted),
+		Exists: d.Exists, Desired: d.Desired, Pending: d.NotReadyReason(),
+		Updating: d.Exists && (!d.Seen || d.Updated < d.Desired || d.Total > d.Desired),
 	}
 	for _, pod := range pods {
 		if pod.Labels[componentLabel] != regions.ProxyComponent || pod.Labels[instanceLabel] != scope.Deployment {

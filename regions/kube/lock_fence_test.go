@@ -12,7 +12,8 @@ import (
 func TestLeaseTermSurvivesRenewalAndRelease(t *testing.T) {
 	t.Parallel()
 	c, namespace := newSandboxNamespace(t)
-	term := regions.Term{Epoch: 7, Electorate: regions.LockQuorum{Epoch: 6, Version: 2, Voters: []string{"a", "b"}, Former: []string{"a"}}}
+	term := regions.Term{Epoch: 7, Quorum: regions.LockQuorum{Epoch: 6, Version: 2, Voters: []string{"a", "b"},
+		PreviousVoters: []string{"a"}}}
 	request := LeaseRequest{Holder: "mine", Duration: time.Minute}
 	if _, err := c.AcquireLease(t.Context(), namespace, "lock", request, time.Now); err != nil {
 		t.Fatal(err)
@@ -29,8 +30,8 @@ func TestLeaseTermSurvivesRenewalAndRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	state, err := c.AcquireLease(t.Context(), namespace, "lock", LeaseRequest{Holder: "next", Duration: time.Minute}, time.Now)
-	if err != nil || state.Term == nil || state.Term.Epoch != 7 || state.Term.Electorate.Version != 2 ||
-		!slices.Equal(state.Term.Electorate.Former, []string{"a"}) {
+	if err != nil || state.Term == nil || state.Term.Epoch != 7 || state.Term.Quorum.Version != 2 ||
+		!slices.Equal(state.Term.Quorum.PreviousVoters, []string{"a"}) {
 		t.Errorf("%+v, %v", state, err)
 	}
 }

@@ -20,7 +20,7 @@ var trackingLabels = []string{managedByLabel, "app.kubernetes.io/instance", "app
 func fieldsToApply(object, live *unstructured.Unstructured) *unstructured.Unstructured {
 	object = withoutRolloutFields(object, live)
 	if live != nil {
-		kept := regions.WithLiveClaimMetadata(object.Object, live.Object)
+		kept := regions.WithLivePVCMetadata(object.Object, live.Object)
 		object = &unstructured.Unstructured{Object: regions.WithQuantitiesOf(kept, live.Object)}
 		object = withGeneratedPullSecrets(object, live)
 	}

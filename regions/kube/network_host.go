@@ -53,7 +53,7 @@ func (c objectComparer) ReadHostNetwork(ctx context.Context, scope Scope, object
 	if err != nil {
 		return nil, err
 	}
-	specs := desiredPodSpecs(nil, Scope{Wanted: func() []map[string]any { return objects }})
+	specs := desiredPodSpecs(nil, Scope{Desired: func() []map[string]any { return objects }})
 	for name, spec := range admitted {
 		specs[name] = &spec
 	}

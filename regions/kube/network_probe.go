@@ -34,7 +34,7 @@ type Probe struct {
 	Name                  string // the Job's unique name
 	Image                 string // a quorate image
 	Ports                 []int
-	Lasts                 time.Duration
+	Duration              time.Duration
 	// NamespaceUser omits runAsUser, so that OpenShift can assign a UID from the namespace's range.
 	NamespaceUser bool
 	// Nonce is what the pod replies to identify itself.
@@ -178,7 +178,7 @@ func (j probeRunner) ExecProbe(ctx context.Context, p Probe, pod string, args []
 // newJob returns the probe's Job. Its pod requests minimal resources, mounts no token and, unless it is in the host network, meets the
 // restricted Pod Security level.
 func (p Probe) newJob() *batchv1.Job {
-	seconds, zero, grace := int64(p.Lasts.Seconds()), int32(0), int64(1)
+	seconds, zero, grace := int64(p.Duration.Seconds()), int32(0), int64(1)
 	labels := map[string]string{probeLabel: p.Deployment}
 	podLabels, spec := maps.Clone(labels), p.podSpec(&grace)
 	maps.Copy(podLabels, p.Labels)

@@ -16,7 +16,7 @@ import (
 func newTestProbe(duration time.Duration) Probe {
 	return Probe{
 		Deployment: "bank", Namespace: "default", Name: "quorate-preflight-test", Image: "quorate.test/quorate:broken",
-		Ports: []int{26257, 8080}, Lasts: duration,
+		Ports: []int{26257, 8080}, Duration: duration,
 	}
 }
 

@@ -24,10 +24,10 @@ func buildClusterState(cluster string, scope Scope, info clusterInfo, l workload
 	if info.nodesResourceVersion != "" {
 		state.Seen["nodes"] = info.nodesResourceVersion
 	} else {
-		state.NotLooked = append(state.NotLooked, regions.UnreadNodes)
+		state.Forbidden = append(state.Forbidden, regions.UnreadNodes)
 	}
 	statefulSets, terminating := splitTerminatingStatefulSets(l.statefulSets, scope.Pools)
-	state.Ending, state.LooseRevisions = terminating, orphanedRevisions(l.revisions, scope.Pools)
+	state.Terminating, state.LooseRevisions = terminating, orphanedRevisions(l.revisions, scope.Pools)
 	for _, sts := range statefulSets {
 		state.StatefulSets = append(state.StatefulSets, toStatefulSetState(sts, l.revisions))
 	}
@@ -40,15 +40,15 @@ func buildClusterState(cluster string, scope Scope, info clusterInfo, l workload
 			id.Cluster = cluster
 			observed := toPodState(pod, id, scope.Container, zones)
 			orphaned, doomed := classifyPodOwnership(pod, id.Pool, l.statefulSets)
-			observed.Loose, observed.Terminating = orphaned, observed.Terminating || doomed
+			observed.Orphaned, observed.Terminating = orphaned, observed.Terminating || doomed
 			state.Pods = append(state.Pods, observed)
 		}
 	}
 	for _, pvc := range l.pvcs {
 		if disk, isRetained := parseRetainedPVC(cluster, scope.Deployment, pvc); isRetained {
-			state.Kept = append(state.Kept, disk)
+			state.RetainedPVCs = append(state.RetainedPVCs, disk)
 		} else if isPVCOfPools(pvc.Name, scope.Pools, l.statefulSets) {
-			state.Claims = append(state.Claims, toPVCState(pvc))
+			state.PVCs = append(state.PVCs, toPVCState(pvc))
 		}
 	}
 	sortClusterState(&state)
@@ -60,8 +60,8 @@ func sortClusterState(state *regions.ClusterState) {
 	slices.SortFunc(state.Pods, func(a, b regions.PodState) int {
 		return cmp.Or(cmp.Compare(a.ID.Pool, b.ID.Pool), cmp.Compare(a.ID.Ordinal, b.ID.Ordinal))
 	})
-	slices.SortFunc(state.Claims, func(a, b regions.PVCState) int { return cmp.Compare(a.Name, b.Name) })
-	slices.SortFunc(state.Kept, func(a, b regions.RetainedVolume) int { return cmp.Compare(a.Claim, b.Claim) })
+	slices.SortFunc(state.PVCs, func(a, b regions.PVCState) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(state.RetainedPVCs, func(a, b regions.RetainedVolume) int { return cmp.Compare(a.PVC, b.PVC) })
 }
 
 func toNodeStates(nodes []corev1.Node) []regions.NodeState {
@@ -111,8 +111,8 @@ func toStatefulSetState(sts *appsv1.StatefulSet, revisions []*appsv1.ControllerR
 		})
 	}
 	if retention := sts.Spec.PersistentVolumeClaimRetentionPolicy; retention != nil {
-		state.TakesClaims = retention.WhenDeleted == appsv1.DeletePersistentVolumeClaimRetentionPolicyType
-		state.DropsClaims = retention.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType
+		state.TakesPVCs = retention.WhenDeleted == appsv1.DeletePersistentVolumeClaimRetentionPolicyType
+		state.DropsPVCs = retention.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType
 	}
 	if sts.Spec.Replicas != nil {
 		state.Replicas = int(*sts.Spec.Replicas)

@@ -54,10 +54,10 @@ func TestObserveReportsForbiddenResources(t *testing.T) {
 		state, err = restricted.Observe(t.Context(), newTestScope(namespace))
 		return err == nil
 	})
-	if want := []string{"nodes", regions.UnreadOtherNamespaces}; !slices.Equal(state.NotLooked, want) {
-		t.Errorf("not checked: %q, want %q", state.NotLooked, want)
+	if want := []string{"nodes", regions.UnreadOtherNamespaces}; !slices.Equal(state.Forbidden, want) {
+		t.Errorf("not checked: %q, want %q", state.Forbidden, want)
 	}
-	if state, err = admin.Observe(t.Context(), newTestScope(namespace)); err != nil || len(state.NotLooked) != 0 {
-		t.Errorf("not checked despite full permissions: %q, %v", state.NotLooked, err)
+	if state, err = admin.Observe(t.Context(), newTestScope(namespace)); err != nil || len(state.Forbidden) != 0 {
+		t.Errorf("not checked despite full permissions: %q, %v", state.Forbidden, err)
 	}
 }

@@ -29,14 +29,14 @@ type Scope struct {
 	// AskZoneCopy checks whether the API server copies node zone labels to pods (ClusterState.ZoneCopy). That takes a pod dry run unless
 	// an existing pod has the label.
 	AskZoneCopy bool
-	// Wanted returns the objects that are about to be applied, and may block until they are built. It may be nil.
-	Wanted func() []map[string]any
+	// Desired returns the objects that are about to be applied, and may block until they are built. It may be nil.
+	Desired func() []map[string]any
 	// ReadOnly allows only GET requests.
 	ReadOnly bool
 	// TakeFrom lists the field managers to remove when a deployment is adopted. See RemoveFieldManagers.
 	TakeFrom []string
-	// Authority describes the in-cluster DNS server. It is nil if there is none.
-	Authority *DNSServerScope
+	// DNSServer describes the in-cluster DNS server. It is nil if there is none.
+	DNSServer *DNSServerScope
 	// Certificates selects how much of the replicas' certificates is read.
 	Certificates CertificateReadLevel
 	// CertificatesBrought means that the certificates are user-provided instead of issued by quorate.
@@ -55,7 +55,7 @@ type Scope struct {
 	LoadBalancers bool
 	// Proxies means that the deployment has proxies, which are read too.
 	Proxies bool
-	// Webhook describes the eviction webhook, like Authority. It is nil if there is none.
+	// Webhook describes the eviction webhook, like DNSServer. It is nil if there is none.
 	Webhook *DNSServerScope
 	// isWebhook makes the functions for the DNS server's Deployment and credentials act on those of the webhook.
 	isWebhook bool
@@ -86,7 +86,7 @@ type stateObserver struct {
 }
 
 // Observe reads the deployment's state in this cluster with concurrent, consistent reads. If access to nodes, PVs, ConfigMaps in other
-// namespaces or the DNS server's credentials is forbidden, they are omitted and listed in NotLooked. Any other failure is an error:
+// namespaces or the DNS server's credentials is forbidden, they are omitted and listed in Forbidden. Any other failure is an error:
 // Unreachable, Forbidden, or several of them.
 func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.ClusterState, error) {
 	var info clusterInfo
@@ -141,7 +141,7 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 	if err := cmp.Or(memberListErr, o.addDiagnostics(ctx, scope, info, objects, &state)); err != nil {
 		return regions.ClusterState{Cluster: o.name, Region: scope.Region}, err
 	}
-	state.Record, state.Lease, state.Authority, state.Certificates = record, lease, dnsServer, certificates
+	state.Stored, state.Lease, state.DNSServer, state.Certificates = record, lease, dnsServer, certificates
 	state.ElsewhereNamespaces, state.Neighbours, state.MemberList = others.namespaces, others.neighbours, memberList
 	state.LoadBalancers, state.ForeignServices, state.Proxies = services.own, services.foreign, toProxiesState(scope, proxies, objects.pods)
 	state.Webhook = webhook
@@ -167,15 +167,15 @@ func (o stateObserver) addDiagnostics(ctx context.Context, s Scope, ci clusterIn
 	var placements map[string]pvPlacement
 	// Take a copy, because the other tasks modify state concurrently.
 	before := regions.ClusterState{
-		Cluster: state.Cluster, StatefulSets: state.StatefulSets, Pods: slices.Clone(state.Pods), Claims: slices.Clone(state.Claims),
+		Cluster: state.Cluster, StatefulSets: state.StatefulSets, Pods: slices.Clone(state.Pods), PVCs: slices.Clone(state.PVCs),
 	}
 	err := runConcurrently(
 		func() error { return o.addSchedulability(ctx, s, ci, l, state) },
-		func() error { return o.addReclaimPolicies(ctx, state.Claims) },
+		func() error { return o.addReclaimPolicies(ctx, state.PVCs) },
 		func() (err error) { placements, err = o.findPVPlacements(ctx, ci, before); return err },
 	)
-	for i := range state.Claims {
-		c, p := &state.Claims[i], placements[state.Claims[i].Name]
+	for i := range state.PVCs {
+		c, p := &state.PVCs[i], placements[state.PVCs[i].Name]
 		c.NodeGone, c.OnlyNode, c.Movable = p.nodeGone, p.onlyNode, p.movable
 	}
 	if err == nil {
@@ -188,10 +188,10 @@ func (o stateObserver) addDiagnostics(ctx context.Context, s Scope, ci clusterIn
 func recordUnreadableResources(state *regions.ClusterState, readable map[string]bool) {
 	for what, done := range readable {
 		if !done {
-			state.NotLooked = append(state.NotLooked, what)
+			state.Forbidden = append(state.Forbidden, what)
 		}
 	}
-	slices.Sort(state.NotLooked)
+	slices.Sort(state.Forbidden)
 }
 
 // otherDeployments summarises the state ConfigMaps in this cluster other than the scope's own.

@@ -26,7 +26,7 @@ func TestObserveAndDeletePod(t *testing.T) {
 		if state, err = c.Observe(t.Context(), newTestScope(namespace)); err != nil {
 			t.Fatal(err)
 		}
-		return len(state.Pods) == 2 && len(state.Claims) == 2
+		return len(state.Pods) == 2 && len(state.PVCs) == 2
 	})
 	assertObservedState(t, state)
 	pod := state.Pods[1]

@@ -37,7 +37,7 @@ func neededEvents(state *regions.ClusterState) (selectors []string) {
 	if slices.ContainsFunc(state.Pods, func(p regions.PodState) bool { return p.Phase == string(corev1.PodPending) }) {
 		selectors = append(selectors, podWarningEvents)
 	}
-	if slices.ContainsFunc(state.Claims, func(c regions.PVCState) bool { return c.Phase == string(corev1.ClaimPending) }) {
+	if slices.ContainsFunc(state.PVCs, func(c regions.PVCState) bool { return c.Phase == string(corev1.ClaimPending) }) {
 		selectors = append(selectors, pvcEvents)
 	}
 	return selectors
@@ -67,10 +67,10 @@ func addEvents(state *regions.ClusterState, events []corev1.Event) {
 	for i, pod := range state.Pods {
 		state.Pods[i].Event = podEvent(pod, events)
 	}
-	for i, pvc := range state.Claims {
+	for i, pvc := range state.PVCs {
 		if pvc.Phase == string(corev1.ClaimPending) {
 			own := lists.Filter(events, func(e corev1.Event) bool { return string(e.InvolvedObject.UID) == pvc.UID })
-			state.Claims[i].Event = provisioningEvent(own)
+			state.PVCs[i].Event = provisioningEvent(own)
 		}
 	}
 }

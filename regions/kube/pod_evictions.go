@@ -50,17 +50,17 @@ const (
 
 // BlockEvictions is SetEvictionHold for a run.
 func (e evictionBlocker) BlockEvictions(ctx context.Context, scope Scope, now func() time.Time) (evicting []regions.ReplicaID, err error) {
-	return e.SetEvictionHold(ctx, scope, drains.HolderRun, "a run is restarting a replica in another cluster", now)
+	return e.SetEvictionBlock(ctx, scope, drains.HolderRun, "a run is restarting a replica in another cluster", now)
 }
 
 // UnblockEvictions releases the hold that any process set with BlockEvictions.
 func (e evictionBlocker) UnblockEvictions(ctx context.Context, scope Scope) error {
-	return e.ReleaseEvictionHolds(ctx, scope, drains.HolderRun)
+	return e.ReleaseEvictionBlocks(ctx, scope, drains.HolderRun)
 }
 
-// SetEvictionHold blocks evictions of the deployment's pods for two minutes; call it again to extend the hold. It does nothing if no PDB
+// SetEvictionBlock blocks evictions of the deployment's pods for two minutes; call it again to extend the hold. It does nothing if no PDB
 // covers the pods. It returns the replicas whose eviction was already allowed but that are not terminating yet.
-func (e evictionBlocker) SetEvictionHold(ctx context.Context, scope Scope, holder, reason string, now func() time.Time) (
+func (e evictionBlocker) SetEvictionBlock(ctx context.Context, scope Scope, holder, reason string, now func() time.Time) (
 	evicting []regions.ReplicaID, err error,
 ) {
 	err = e.updateEachPDB(ctx, scope, func(ctx context.Context, b coveringPDB) error {
@@ -74,10 +74,10 @@ func (e evictionBlocker) SetEvictionHold(ctx context.Context, scope Scope, holde
 	return evicting, err
 }
 
-// ReleaseEvictionHolds releases the holds whose holder starts with one of the prefixes. The block lasts until the other holds expire.
-func (e evictionBlocker) ReleaseEvictionHolds(ctx context.Context, scope Scope, prefixes ...string) error {
+// ReleaseEvictionBlocks releases the holds whose holder starts with one of the prefixes. The block lasts until the other holds expire.
+func (e evictionBlocker) ReleaseEvictionBlocks(ctx context.Context, scope Scope, prefixes ...string) error {
 	return e.updateEachPDB(ctx, scope, func(ctx context.Context, b coveringPDB) error {
-		if !b.releaseHolds(prefixes) {
+		if !b.releaseBlocks(prefixes) {
 			return nil
 		}
 		_, err := e.updatePDBStatus(ctx, b.PodDisruptionBudget)
@@ -85,11 +85,11 @@ func (e evictionBlocker) ReleaseEvictionHolds(ctx context.Context, scope Scope, 
 	})
 }
 
-// DryRunEvictionHold returns the error with which RBAC or an admission policy would reject a hold.
-func (e evictionBlocker) DryRunEvictionHold(ctx context.Context, scope Scope) error {
+// DryRunEvictionBlock returns the error with which RBAC or an admission policy would reject a hold.
+func (e evictionBlocker) DryRunEvictionBlock(ctx context.Context, scope Scope) error {
 	return e.updateEachPDB(ctx, scope, func(ctx context.Context, b coveringPDB) error {
 		b.markPodsDisrupted(b.CreationTimestamp.Time)
-		b.renewHold(drains.HolderWebhook+"test", "a dry run", b.CreationTimestamp.Time)
+		b.renewBlock(drains.HolderWebhook+"test", "a dry run", b.CreationTimestamp.Time)
 		_, err := e.updatePDBStatus(ctx, b.PodDisruptionBudget, metav1.DryRunAll)
 		return err
 	})
@@ -112,7 +112,7 @@ func (e evictionBlocker) writeEvictionBlock(ctx context.Context, b coveringPDB, 
 	for range 2 {
 		at := now().Add(-time.Duration(e.clockSkew.Load()))
 		marked := b.markPodsDisrupted(at)
-		b.renewHold(holder, reason, at)
+		b.renewBlock(holder, reason, at)
 		written, err := e.updatePDBStatus(ctx, b.PodDisruptionBudget)
 		if err != nil || len(marked) == 0 {
 			return err
@@ -120,7 +120,7 @@ func (e evictionBlocker) writeEvictionBlock(ctx context.Context, b coveringPDB, 
 		serverTime := fieldWriteTime(written.ManagedFields, disruptedPodPath(marked[0]), ManagerRollout)
 		if serverTime.IsZero() || at.Sub(serverTime).Abs() < clockSkewTolerance {
 			b.PodDisruptionBudget = written
-			return e.dropExpiredHolds(ctx, b, at)
+			return e.dropExpiredBlocks(ctx, b, at)
 		}
 		e.clockSkew.Add(int64(at.Sub(serverTime)))
 		b.PodDisruptionBudget = written
@@ -128,8 +128,8 @@ func (e evictionBlocker) writeEvictionBlock(ctx context.Context, b coveringPDB, 
 	return nil
 }
 
-// dropExpiredHolds removes the conditions of crashed holders. It is a second write, because the time must be known to be right.
-func (e evictionBlocker) dropExpiredHolds(ctx context.Context, b coveringPDB, now time.Time) (err error) {
+// dropExpiredBlocks removes the conditions of crashed holders. It is a second write, because the time must be known to be right.
+func (e evictionBlocker) dropExpiredBlocks(ctx context.Context, b coveringPDB, now time.Time) (err error) {
 	before := len(b.Status.Conditions)
 	b.Status.Conditions = slices.DeleteFunc(b.Status.Conditions, func(c metav1.Condition) bool {
 		return strings.HasPrefix(c.Type, holdConditionPrefix) && now.Sub(c.LastTransitionTime.Time) > drains.BlockDuration
@@ -243,7 +243,7 @@ func (b coveringPDB) markPodsDisrupted(at time.Time) (marked []string) {
 	return marked
 }
 
-func (b coveringPDB) renewHold(holder, reason string, at time.Time) {
+func (b coveringPDB) renewBlock(holder, reason string, at time.Time) {
 	meta.RemoveStatusCondition(&b.Status.Conditions, holdConditionPrefix+holder)
 	b.Status.Conditions = append(b.Status.Conditions, metav1.Condition{
 		Type: holdConditionPrefix + holder, Status: metav1.ConditionTrue, LastTransitionTime: metav1.NewTime(at),
@@ -251,8 +251,8 @@ func (b coveringPDB) renewHold(holder, reason string, at time.Time) {
 	})
 }
 
-// releaseHolds gives the entries the time of the newest remaining hold, or removes them. It reports whether it changed the status.
-func (b coveringPDB) releaseHolds(prefixes []string) bool {
+// releaseBlocks gives the entries the time of the newest remaining hold, or removes them. It reports whether it changed the status.
+func (b coveringPDB) releaseBlocks(prefixes []string) bool {
 	var newest time.Time
 	before := len(b.Status.Conditions)
 	b.Status.Conditions = slices.DeleteFunc(b.Status.Conditions, func(c metav1.Condition) bool {

@@ -100,13 +100,13 @@ func TestBlockEvictions(t *testing.T) {
 func TestEvictionHoldsAreIndependent(t *testing.T) {
 	t.Parallel()
 	c, scope := installDatabaseWithPDB(t)
-	assert.NilError(t, c.DryRunEvictionHold(t.Context(), scope))
+	assert.NilError(t, c.DryRunEvictionBlock(t.Context(), scope))
 	assert.NilError(t, c.evictPod(t, scope.Namespace, "db-1", true))
 	holders := []string{drains.HolderRun, drains.HolderWebhook + "a", drains.HolderWebhook + "b"}
 	for range holders {
 		holders = append(holders[1:], holders[0])
 		for _, holder := range holders {
-			_, err := c.SetEvictionHold(t.Context(), scope, holder, "why", time.Now)
+			_, err := c.SetEvictionBlock(t.Context(), scope, holder, "why", time.Now)
 			assert.NilError(t, err)
 		}
 		for _, holder := range holders {
@@ -117,7 +117,7 @@ func TestEvictionHoldsAreIndependent(t *testing.T) {
 			assert.Equal(t, len(status.DisruptedPods), 1)
 			assert.Assert(t, meta.IsStatusConditionTrue(status.Conditions, "quorate.dev/BlockedBy"+holder))
 			assert.Assert(t, apierrors.IsTooManyRequests(c.evictPod(t, scope.Namespace, "db-1", true)))
-			assert.NilError(t, c.ReleaseEvictionHolds(t.Context(), scope, holder))
+			assert.NilError(t, c.ReleaseEvictionBlocks(t.Context(), scope, holder))
 		}
 		eventually(t, "an eviction is allowed", func() bool { return c.evictPod(t, scope.Namespace, "db-1", true) == nil })
 	}

@@ -14,8 +14,8 @@ import (
 func TestAbandonedStagingPVCIsListedAndDeleted(t *testing.T) {
 	t.Parallel()
 	r, ctx := newUnwatchedVolumeFixture(t), t.Context()
-	staged := regions.RetainedVolumeRef{Replica: r.disk.Replica, Claim: r.disk.Claim, UID: "0123abcd", Since: r.disk.Since, Staged: true}
-	name, template := staged.RetainedPVCName(), corev1.PersistentVolumeClaim{Spec: r.mustGetPVC(r.disk.Claim).Spec}
+	staged := regions.RetainedVolumeRef{Replica: r.disk.Replica, PVC: r.disk.PVC, UID: "0123abcd", Since: r.disk.Since, Staged: true}
+	name, template := staged.RetainedPVCName(), corev1.PersistentVolumeClaim{Spec: r.mustGetPVC(r.disk.PVC).Spec}
 	for range 2 {
 		assert.NilError(t, r.admin.EnsureStagingPVC(ctx, r.scope, staged, template))
 	}
@@ -48,9 +48,9 @@ func TestAbandonedStagingPVCIsListedAndDeleted(t *testing.T) {
 	assert.Assert(t, err == nil && pvc.WasEmpty)
 
 	state := r.mustObserveState()
-	assert.Assert(t, len(state.Pods) == 1 && len(state.Claims) == 1 && len(state.Kept) == 1 && state.Kept[0].Staged)
+	assert.Assert(t, len(state.Pods) == 1 && len(state.PVCs) == 1 && len(state.RetainedPVCs) == 1 && state.RetainedPVCs[0].Staged)
 	eventually(t, "the staging PVC and its helper pod to be deleted", func() bool {
-		remains, err := r.admin.DiscardVolume(ctx, r.scope, state.Kept[0].Ref())
+		remains, err := r.admin.DiscardVolume(ctx, r.scope, state.RetainedPVCs[0].Ref())
 		return err == nil && !strings.HasPrefix(remains.Awaited, "PVC ")
 	})
 }

@@ -93,7 +93,7 @@ func classifyPodOwnership(pod *corev1.Pod, pool string, sets []*appsv1.StatefulS
 }
 
 func newOrphanedPod(pod *corev1.Pod, owner string, unmatched []string) *regions.OrphanedPod {
-	return &regions.OrphanedPod{Owner: owner, Lacks: unmatched, Labels: pod.Labels, Claims: podPVCNames(pod)}
+	return &regions.OrphanedPod{Owner: owner, Lacks: unmatched, Labels: pod.Labels, PVCs: podPVCNames(pod)}
 }
 
 // unmatchedSelectorTerms returns the sorted requirements of a selector that the pod's labels do not meet.

@@ -64,7 +64,7 @@ func (o stateObserver) addSchedulability(ctx context.Context, scope Scope, info 
 		return err
 	}
 	if g.pvsForbidden {
-		state.NotLooked = append(state.NotLooked, regions.UnreadPVAffinity)
+		state.Forbidden = append(state.Forbidden, regions.UnreadPVAffinity)
 	}
 	for i := range state.Pods {
 		observed := &state.Pods[i]
@@ -91,10 +91,10 @@ func desiredPodSpecs(statefulSets []*appsv1.StatefulSet, scope Scope) map[string
 	for _, sts := range statefulSets {
 		out[sts.Name] = &sts.Spec.Template.Spec
 	}
-	if scope.Wanted == nil {
+	if scope.Desired == nil {
 		return out
 	}
-	for _, object := range scope.Wanted() {
+	for _, object := range scope.Desired() {
 		var sts appsv1.StatefulSet
 		// The API server will reject a StatefulSet that does not convert.
 		if regions.IsKind(object, "StatefulSet") && runtime.DefaultUnstructuredConverter.FromUnstructured(object, &sts) == nil {

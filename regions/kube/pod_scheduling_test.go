@@ -162,7 +162,7 @@ func TestReplicaSchedulability(t *testing.T) {
 			cordonNodes(s, "a1")
 			s.nodes["a2"].Labels["pool"] = "new"
 			s.statefulSet.Spec.Template.Spec.NodeSelector = nodePoolSelector("old")
-			s.scope.Wanted = func() []map[string]any {
+			s.scope.Desired = func() []map[string]any {
 				return []map[string]any{{"kind": "StatefulSet", "metadata": map[string]any{"name": "bank"}, "spec": map[string]any{
 					"replicas": 3, "template": map[string]any{"spec": map[string]any{"nodeSelector": map[string]any{"pool": "new"}}},
 				}}}
@@ -190,8 +190,8 @@ func TestReplicaSchedulability(t *testing.T) {
 			t.Errorf("%s: it returns to %q, updated to %q, after %d volumes were read; want %q, %q, %d", name, pod.Return,
 				pod.ReturnUpdated, pvReads, test.same, test.updated, test.volumes)
 		}
-		if slices.Contains(state.NotLooked, regions.UnreadPVAffinity) != s.pvsForbidden {
-			t.Errorf("%s: not checked: %q", name, state.NotLooked)
+		if slices.Contains(state.Forbidden, regions.UnreadPVAffinity) != s.pvsForbidden {
+			t.Errorf("%s: not checked: %q", name, state.Forbidden)
 		}
 	}
 }

@@ -66,7 +66,7 @@ func (o stateObserver) addDeploymentProblems(ctx context.Context, scope Scope, p
 			d.Problem = regions.DeploymentProblem{Pod: pod.Name, UID: string(pod.UID), Reason: reason, StartFailure: failure}
 		}
 	}
-	explain(state.Authority, regions.DNSServerComponent)
+	explain(state.DNSServer, regions.DNSServerComponent)
 	if state.Webhook != nil {
 		explain(&state.Webhook.Server, regions.EvictionWebhookComponent)
 	}

@@ -79,7 +79,7 @@ func TestOnlyPodsOfTheLatestTemplateAreStuck(t *testing.T) {
 		"its pod is not listed":    {true, 1, old, ""},
 		"the fix is starting":      {true, 1, append(old[:2:2], pod("new", 2, "ContainerCreating")), "new"},
 	} {
-		got, deployment := "", &regions.DNSServerState{Exists: true, Seen: test.seen, Wanted: 2, Updated: test.updated}
+		got, deployment := "", &regions.DNSServerState{Exists: true, Seen: test.seen, Desired: 2, Updated: test.updated}
 		if stuck := findStuckPod(deployment, test.pods); stuck != nil {
 			got = stuck.Name
 		}
@@ -100,7 +100,7 @@ func TestEventsExplainPendingPodsAndPVCs(t *testing.T) {
 		Pods: []regions.PodState{
 			{UID: "mounting", Phase: "Pending", Node: "n"}, {UID: "running", Phase: "Running"}, {UID: "new", Phase: "Pending"},
 		},
-		Claims: []regions.PVCState{{UID: "small", Phase: "Pending"}, {UID: "no driver", Phase: "Pending"}, {UID: "bound", Phase: "Bound"}},
+		PVCs: []regions.PVCState{{UID: "small", Phase: "Pending"}, {UID: "no driver", Phase: "Pending"}, {UID: "bound", Phase: "Bound"}},
 	}
 	addEvents(&state, []corev1.Event{
 		repeated, event("mounting", "Warning", "FailedAttachVolume", 2), event("mounting", "Warning", "FailedScheduling", 4),
@@ -110,6 +110,6 @@ func TestEventsExplainPendingPodsAndPVCs(t *testing.T) {
 		event("bound", "Warning", "ProvisioningFailed", 1), event("old", "Warning", "FailedMount", 1),
 	})
 	assert.DeepEqual(t, []string{state.Pods[0].Event, state.Pods[1].Event, state.Pods[2].Event}, []string{"FailedMount", "", ""})
-	assert.DeepEqual(t, []string{state.Claims[0].Event, state.Claims[1].Event, state.Claims[2].Event},
+	assert.DeepEqual(t, []string{state.PVCs[0].Event, state.PVCs[1].Event, state.PVCs[2].Event},
 		[]string{"ProvisioningFailed", "ExternalProvisioning", ""})
 }

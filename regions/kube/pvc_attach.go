@@ -55,13 +55,13 @@ func (k volumeRetainer) readAttachment(ctx context.Context, scope Scope, disk re
 	if a.pv, err = k.getPV(ctx, disk.Volume); err != nil || a.pv == nil {
 		return a, err
 	}
-	if retention := parseRetentionInfo(a.pv, scope.Deployment); retention != nil && retention.Claim == disk.Claim {
+	if retention := parseRetentionInfo(a.pv, scope.Deployment); retention != nil && retention.PVC == disk.PVC {
 		a.retention = retention
 	}
-	if a.pvc, err = k.getPVC(ctx, scope.Namespace, disk.Claim); err != nil {
+	if a.pvc, err = k.getPVC(ctx, scope.Namespace, disk.PVC); err != nil {
 		return a, err
 	}
-	if ref := a.pv.Spec.ClaimRef; ref != nil && ref.Namespace == scope.Namespace && ref.Name != disk.Claim {
+	if ref := a.pv.Spec.ClaimRef; ref != nil && ref.Namespace == scope.Namespace && ref.Name != disk.PVC {
 		holder, err := k.getPVC(ctx, scope.Namespace, ref.Name)
 		if err != nil {
 			return a, err
@@ -87,13 +87,13 @@ func (a attachment) isBound() bool {
 func (a attachment) origin() *retentionInfo {
 	info := retentionInfo{Deployment: a.scope.Deployment, RetainedVolumeRef: a.recorded, Reclaim: a.pv.Spec.PersistentVolumeReclaimPolicy}
 	switch {
-	case a.retention != nil && (a.claimRefHasName(a.recorded.Claim) || a.claimRefHasName(a.retention.RetainedPVCName())):
+	case a.retention != nil && (a.claimRefHasName(a.recorded.PVC) || a.claimRefHasName(a.retention.RetainedPVCName())):
 		info = *a.retention
 	case a.isClaimedByReplicaPVC():
 		info.UID, info.Staged = string(a.pvc.UID), false
 	case a.pv.Annotations[annotationRetained] == "" && a.holder != nil && a.claimRefEquals(a.holder.Name, string(a.holder.UID)):
 		staged := parseRetentionInfo(a.holder, a.scope.Deployment)
-		if staged == nil || !staged.Staged || staged.Claim != a.recorded.Claim || staged.RetainedPVCName() != a.holder.Name {
+		if staged == nil || !staged.Staged || staged.PVC != a.recorded.PVC || staged.RetainedPVCName() != a.holder.Name {
 			return nil
 		}
 		info.UID, info.Staged, info.Since = staged.UID, true, staged.Since
@@ -104,7 +104,7 @@ func (a attachment) origin() *retentionInfo {
 }
 
 func (k volumeRetainer) checkAttachable(a attachment) error {
-	volume, claim := "PersistentVolume/"+texts.SafeValue(a.recorded.Volume), texts.SafeValue(a.recorded.Claim)
+	volume, claim := "PersistentVolume/"+texts.SafeValue(a.recorded.Volume), texts.SafeValue(a.recorded.PVC)
 	const restoreAgain = "To continue with other volumes, run `quorate backup restore FILE`"
 	switch {
 	case a.pv == nil:
@@ -149,8 +149,8 @@ func (k volumeRetainer) moveToReplicaPVC(ctx context.Context, a attachment) erro
 		return k.deletePVCIfUnchanged(ctx, a.holder)
 	case a.holder != nil:
 		return k.holderTerminatingError(a)
-	case !a.claimRefEquals(a.recorded.Claim, "") && (a.pvc == nil || !a.claimRefEquals(a.pvc.Name, string(a.pvc.UID))):
-		_, err := k.annotateAndRetain(ctx, a.pv, a.retention, a.recorded.Claim)
+	case !a.claimRefEquals(a.recorded.PVC, "") && (a.pvc == nil || !a.claimRefEquals(a.pvc.Name, string(a.pvc.UID))):
+		_, err := k.annotateAndRetain(ctx, a.pv, a.retention, a.recorded.PVC)
 		return err
 	case a.pvc != nil:
 		return k.preconditionError(a.liveVolume, "the PVC is still being bound to its PV")
@@ -177,7 +177,7 @@ func (k volumeRetainer) annotateAndRetain(
 ) (*corev1.PersistentVolume, error) {
 	text, err := json.Marshal(retention)
 	if err != nil {
-		return nil, fmt.Errorf("cluster %s: cannot encode the retention annotation for PVC %s: %w", k.name, retention.Claim, err)
+		return nil, fmt.Errorf("cluster %s: cannot encode the retention annotation for PVC %s: %w", k.name, retention.PVC, err)
 	}
 	annotations, spec := mergePatch{annotationRetained: string(text)}, mergePatch{reclaimPolicyField: corev1.PersistentVolumeReclaimRetain}
 	if reserveFor != "" {
@@ -189,7 +189,7 @@ func (k volumeRetainer) annotateAndRetain(
 // newReplicaPVC returns a PVC for the PV, with the labels, annotations and size that the StatefulSet controller would give it. The size is
 // limited to the PV's capacity, or the PVC would never bind.
 func newReplicaPVC(a attachment, set *appsv1.StatefulSet) *corev1.PersistentVolumeClaim {
-	pvc := newRetainedPVC(a.scope, a.recorded.Claim, a.pv)
+	pvc := newRetainedPVC(a.scope, a.recorded.PVC, a.pv)
 	pvc.Labels, pvc.Annotations = map[string]string{}, nil
 	for _, template := range set.Spec.VolumeClaimTemplates {
 		if fmt.Sprintf("%s-%s-%d", template.Name, set.Name, a.recorded.Replica.Ordinal) != pvc.Name {

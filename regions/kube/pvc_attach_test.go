@@ -69,7 +69,7 @@ func (r *volumeFixture) crashAfterWrites(writes int, call retentionCall) {
 // retainCurrentPVC moves the PV from the replica's current PVC to a retained PVC.
 func (r *volumeFixture) retainCurrentPVC() {
 	r.t.Helper()
-	r.disk.UID, r.disk.Staged = string(r.mustGetPVC(r.disk.Claim).UID), false
+	r.disk.UID, r.disk.Staged = string(r.mustGetPVC(r.disk.PVC).UID), false
 	r.completeThroughCrashes((*Cluster).RetainVolume, (*Cluster).DeleteReplicaPVC, (*Cluster).RebindRetainedVolume)
 	r.waitUntilHeld()
 }
@@ -86,7 +86,7 @@ func (r *volumeFixture) waitUntilHeld() {
 func (r *volumeFixture) stage() {
 	r.t.Helper()
 	r.completeThroughCrashes((*Cluster).RetainVolume, (*Cluster).DeleteReplicaPVC)
-	eventually(r.t, "the PVC is deleted", func() bool { return r.mustGetPVC(r.disk.Claim) == nil })
+	eventually(r.t, "the PVC is deleted", func() bool { return r.mustGetPVC(r.disk.PVC) == nil })
 	r.disk.UID, r.disk.Staged = "0123abcd", true
 	annotation, err := json.Marshal(retentionInfo{Deployment: r.scope.Deployment, RetainedVolumeRef: r.disk})
 	assert.NilError(r.t, err)
@@ -102,28 +102,28 @@ func (r *volumeFixture) stage() {
 func (r *volumeFixture) mustAttach(original *corev1.PersistentVolumeClaim) {
 	r.t.Helper()
 	r.completeThroughCrashes((*Cluster).AttachVolume)
-	pvc, volume := r.mustGetPVC(r.disk.Claim), r.mustGetPV()
+	pvc, volume := r.mustGetPVC(r.disk.PVC), r.mustGetPV()
 	assert.Assert(r.t, pvc.Status.Phase == corev1.ClaimBound && pvc.DeletionTimestamp == nil && pvc.Spec.VolumeName == volume.Name)
 	assert.DeepEqual(r.t, pvc.Labels, original.Labels)
 	assert.DeepEqual(r.t, pvc.Spec, original.Spec)
 	assert.Equal(r.t, volume.Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimDelete)
 	assert.Equal(r.t, volume.Annotations[annotationRetained]+pvc.Annotations[annotationRetained], "")
-	assert.Equal(r.t, len(r.mustObserveState().Kept), 0)
+	assert.Equal(r.t, len(r.mustObserveState().RetainedPVCs), 0)
 }
 
 func testAttachStagedVolume(t *testing.T, r *volumeFixture) {
-	original := r.mustGetPVC(r.disk.Claim)
+	original := r.mustGetPVC(r.disk.PVC)
 	r.stage()
 	r.mustAttach(original)
 	applyAsManager(t, r.admin, newStatefulSetManifest(r.scope.Namespace, 1), "test", false)
 	eventually(t, "the replica runs on the PV", func() bool {
 		state := r.mustObserveState()
-		return len(state.Pods) == 1 && state.Pods[0].IsUp() && state.Claims[0].Volume == r.disk.Volume
+		return len(state.Pods) == 1 && state.Pods[0].IsUp() && state.PVCs[0].Volume == r.disk.Volume
 	})
 }
 
 func testAttachFromEachRetentionState(_ *testing.T, r *volumeFixture) {
-	original, stale := r.mustGetPVC(r.disk.Claim), r.disk.UID
+	original, stale := r.mustGetPVC(r.disk.PVC), r.disk.UID
 	retain, release, rebind := (*Cluster).RetainVolume, (*Cluster).DeleteReplicaPVC, (*Cluster).RebindRetainedVolume
 	for _, prepare := range []func(){
 		func() { r.completeThroughCrashes(retain) },
@@ -132,7 +132,7 @@ func testAttachFromEachRetentionState(_ *testing.T, r *volumeFixture) {
 		r.retainCurrentPVC,
 		func() { assert.NilError(r.t, r.deleteWithFinalizer()) }, // terminating, and not retained
 	} {
-		r.disk.UID = string(r.mustGetPVC(r.disk.Claim).UID)
+		r.disk.UID = string(r.mustGetPVC(r.disk.PVC).UID)
 		prepare()
 		r.disk.UID = stale
 		r.mustAttach(original)
@@ -142,30 +142,30 @@ func testAttachFromEachRetentionState(_ *testing.T, r *volumeFixture) {
 // deleteWithFinalizer keeps the replica's PVC terminating until AttachVolume has protected the PV.
 func (r *volumeFixture) deleteWithFinalizer() error {
 	setFinalizers := func(list string) error {
-		_, err := r.admin.clientset.CoreV1().PersistentVolumeClaims(r.scope.Namespace).Patch(r.t.Context(), r.disk.Claim,
+		_, err := r.admin.clientset.CoreV1().PersistentVolumeClaims(r.scope.Namespace).Patch(r.t.Context(), r.disk.PVC,
 			types.MergePatchType, []byte(`{"metadata": {"finalizers": `+list+`}}`), metav1.PatchOptions{})
 		return err
 	}
 	assert.NilError(r.t, setFinalizers(`["example.com/test"]`))
-	assert.NilError(r.t, r.admin.DeletePVC(r.t.Context(), r.scope.Namespace, r.disk.Claim))
+	assert.NilError(r.t, r.admin.DeletePVC(r.t.Context(), r.scope.Namespace, r.disk.PVC))
 	assert.ErrorIs(r.t, r.admin.AttachVolume(r.t.Context(), r.scope, r.disk), ErrObjectChanged)
 	return setFinalizers("null")
 }
 
 func testInterruptedAttachmentIsReverted(t *testing.T, r *volumeFixture) {
-	original := r.mustGetPVC(r.disk.Claim)
+	original := r.mustGetPVC(r.disk.PVC)
 	r.stage()
 	for range 2 { // staged, then retained
 		for writes := 1; writes <= 3; writes++ {
 			r.crashAfterWrites(writes, (*Cluster).AttachVolume)
 			r.completeThroughCrashes((*Cluster).RebindRetainedVolume)
 			r.waitUntilHeld()
-			assert.Assert(t, r.mustGetPVC(r.disk.Claim) == nil)
+			assert.Assert(t, r.mustGetPVC(r.disk.PVC) == nil)
 		}
 		// After the fourth write the replica's PVC exists, and is retained like any other.
 		r.crashAfterWrites(4, (*Cluster).AttachVolume)
 		assert.Equal(t, r.retryThroughCrashes((*Cluster).RebindRetainedVolume), 0)
-		eventually(t, "the PVC is bound", func() bool { return r.mustGetPVC(r.disk.Claim).Status.Phase == corev1.ClaimBound })
+		eventually(t, "the PVC is bound", func() bool { return r.mustGetPVC(r.disk.PVC).Status.Phase == corev1.ClaimBound })
 		r.retainCurrentPVC()
 	}
 	r.mustAttach(original)
@@ -186,10 +186,10 @@ func testAttachRejectsForeignVolumes(t *testing.T, r *volumeFixture) {
 	}
 	reject("another namespace", func(_ *Scope, g *regions.RetainedVolumeRef) { g.Volume = other.disk.Volume })
 	reject("another deployment", func(s *Scope, _ *regions.RetainedVolumeRef) { s.Deployment = "another" })
-	reject("another replica", func(_ *Scope, g *regions.RetainedVolumeRef) { g.Claim, g.Replica.Ordinal = "data-db-1", 1 })
-	reject("an unrelated PVC", func(_ *Scope, g *regions.RetainedVolumeRef) { g.Claim = "photos" })
+	reject("another replica", func(_ *Scope, g *regions.RetainedVolumeRef) { g.PVC, g.Replica.Ordinal = "data-db-1", 1 })
+	reject("an unrelated PVC", func(_ *Scope, g *regions.RetainedVolumeRef) { g.PVC = "photos" })
 	reject("a missing PV", func(_ *Scope, g *regions.RetainedVolumeRef) { g.Volume = "missing" })
 	applyAsManager(t, r.admin, newStatefulSetManifest(r.scope.Namespace, 1), "test", false)
-	eventually(t, "the replica has a new PVC", func() bool { return r.mustGetPVC(r.disk.Claim) != nil })
+	eventually(t, "the replica has a new PVC", func() bool { return r.mustGetPVC(r.disk.PVC) != nil })
 	reject("the name is taken", func(*Scope, *regions.RetainedVolumeRef) {})
 }

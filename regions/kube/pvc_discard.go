@@ -41,7 +41,7 @@ func (k volumeRetainer) DiscardVolume(ctx context.Context, scope Scope, disk reg
 	if err != nil || remains.Awaited == "" || hasReplicaName {
 		return remains, err
 	}
-	blocking, err := helperPodClient(k).deleteHelperPodsUsing(ctx, scope, disk.Claim)
+	blocking, err := helperPodClient(k).deleteHelperPodsUsing(ctx, scope, disk.PVC)
 	if blocking != "" {
 		remains.Awaited += "; delete helper pod " + texts.SafeValue(blocking) + ", which quorate has no permission to delete"
 	}
@@ -60,7 +60,7 @@ func (k volumeRetainer) restoreReclaimPolicy(ctx context.Context, d *liveVolume)
 	case d.isClaimedByRecordedPVC() && d.pv.Spec.PersistentVolumeReclaimPolicy == retention.Reclaim:
 		return nil
 	case d.isClaimedByRecordedPVC():
-	case !d.claimRefHasName(retention.RetainedPVCName()) && !d.claimRefEquals(retention.Claim, retention.UID):
+	case !d.claimRefHasName(retention.RetainedPVCName()) && !d.claimRefEquals(retention.PVC, retention.UID):
 		return nil
 	default:
 		ref := d.pv.Spec.ClaimRef
@@ -72,7 +72,7 @@ func (k volumeRetainer) restoreReclaimPolicy(ctx context.Context, d *liveVolume)
 			d.retainingPVC = other.Name
 			return nil
 		}
-		spec["claimRef"] = claimRef(d.recorded.Claim, d.recorded.UID)
+		spec["claimRef"] = claimRef(d.recorded.PVC, d.recorded.UID)
 	}
 	patched, err := k.patchPVIfUnchanged(ctx, d.pv, mergePatch{}, spec)
 	if err == nil {
@@ -91,7 +91,7 @@ func (d liveVolume) deletionStatus(denied bool) regions.DeletionRemnants {
 	volume := "PV " + texts.SafeValue(d.recorded.Volume)
 	switch {
 	case d.pvc != nil:
-		return regions.DeletionRemnants{Awaited: "PVC " + texts.SafeValue(d.recorded.Claim) + " to be deleted, which happens once no " +
+		return regions.DeletionRemnants{Awaited: "PVC " + texts.SafeValue(d.recorded.PVC) + " to be deleted, which happens once no " +
 			"pod uses it" +
 			regions.FinalizersSuffix(d.pvc.Finalizers)}
 	case d.retainingPVC != "":

@@ -67,8 +67,8 @@ func (r pvcResizer) DryRunPVCExpansion(ctx context.Context, namespace string, vo
 	results := make([]dryRunResult, len(volumes))
 	for i, v := range volumes {
 		tasks = append(tasks, func() (err error) {
-			err = r.patchRequestedSize(ctx, namespace, v.Claim, v.Want.Size, []string{metav1.DryRunAll})
-			results[i], err = classifyDryRun(pvcObjectRef(namespace, v.Claim.Name), nil, err)
+			err = r.patchRequestedSize(ctx, namespace, v.PVC, v.Want.Size, []string{metav1.DryRunAll})
+			results[i], err = classifyDryRun(pvcObjectRef(namespace, v.PVC.Name), nil, err)
 			return err
 		})
 	}
@@ -79,7 +79,7 @@ func (r pvcResizer) DryRunPVCExpansion(ctx context.Context, namespace string, vo
 	for i, result := range results {
 		offer.Denied = offer.Denied || result.skipReason != ""
 		if result.rejected != "" {
-			offer.Refused[volumes[i].Claim.Name] = result.rejected
+			offer.Refused[volumes[i].PVC.Name] = result.rejected
 		}
 	}
 	if classesForbidden == "" {

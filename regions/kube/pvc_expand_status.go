@@ -93,7 +93,7 @@ func classifyResizeFailure(message string, onNode bool) regions.ResizeStage {
 }
 
 func resizeFromCondition(stage regions.ResizeStage, condition corev1.PersistentVolumeClaimCondition) regions.Resize {
-	return regions.Resize{Stage: stage, Since: condition.LastTransitionTime.Time, Answer: condition.Message}
+	return regions.Resize{Stage: stage, Since: condition.LastTransitionTime.Time, Message: condition.Message}
 }
 
 func truePVCCondition(
@@ -109,16 +109,16 @@ func truePVCCondition(
 
 // addResizeEvents refines the status of expanding PVCs with warning events, if they can be listed.
 func (w workloadReader) addResizeEvents(ctx context.Context, l workloadObjects, state *regions.ClusterState) {
-	if !slices.ContainsFunc(state.Claims, func(c regions.PVCState) bool {
+	if !slices.ContainsFunc(state.PVCs, func(c regions.PVCState) bool {
 		return c.Capacity != "" && regions.QuantityBytes(c.Capacity) < regions.QuantityBytes(c.Size)
 	}) {
 		return
 	}
 	events := w.listEvents(ctx, state.Namespace, "type="+corev1.EventTypeWarning)
 	for _, pvc := range l.pvcs {
-		at := slices.IndexFunc(state.Claims, func(c regions.PVCState) bool { return c.Name == pvc.Name })
+		at := slices.IndexFunc(state.PVCs, func(c regions.PVCState) bool { return c.Name == pvc.Name })
 		if at >= 0 && isPVCExpanding(pvc) {
-			state.Claims[at].Resize = resizeStatusWithEvents(pvc, l.pods, events)
+			state.PVCs[at].Resize = resizeStatusWithEvents(pvc, l.pods, events)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func resizeStatusWithEvents(pvc *corev1.PersistentVolumeClaim, pods []*corev1.Po
 		resize.Stage = stage
 		resize.Since = slices.MaxFunc([]time.Time{from, newest.FirstTimestamp.Time, newest.EventTime.Time}, time.Time.Compare)
 	}
-	resize.Answer = quoteIfCommand(newest.Message)
+	resize.Message = quoteIfCommand(newest.Message)
 	return resize
 }
 

@@ -68,7 +68,7 @@ func TestPVCResizeStages(t *testing.T) {
 		"ControllerResizeError", msgVolumeInUse)
 	broken, mounted := newPVCCondition(40, "NodeResizeError", msgNodeResizeFailed), newPVCCondition(40, "NodeResizeError", msgVolumeInUse)
 	at := func(stage regions.ResizeStage, second int64, message string) regions.Resize {
-		return regions.Resize{Stage: stage, Since: time.Unix(second, 0), Answer: message}
+		return regions.Resize{Stage: stage, Since: time.Unix(second, 0), Message: message}
 	}
 	const working, node, failed = "ControllerResizeInProgress", "NodeResizePending", eventVolumeResizeFailed
 	waits := at(regions.ResizeOnNode, 30, "waits")

@@ -153,7 +153,7 @@ func retryOnConflict(try func() error) (err error) {
 
 func (k volumeRetainer) readLiveVolume(ctx context.Context, scope Scope, disk regions.RetainedVolumeRef) (liveVolume, error) {
 	d := liveVolume{scope: scope, recorded: disk}
-	pvc, err := k.getPVC(ctx, scope.Namespace, disk.Claim)
+	pvc, err := k.getPVC(ctx, scope.Namespace, disk.PVC)
 	if err != nil {
 		return d, err
 	}
@@ -167,10 +167,10 @@ func (k volumeRetainer) readLiveVolume(ctx context.Context, scope Scope, disk re
 
 func (k volumeRetainer) foreignPVCError(scope Scope, disk regions.RetainedVolumeRef) error {
 	return fmt.Errorf("cluster %s: the state ConfigMap lists PVC %s for replica %s, but the PVC does not belong to that replica. The "+
-		"PVC was not changed. Remove the PVC's entry from ConfigMap/%s/%s", k.name, texts.SafeValue(disk.Claim),
+		"PVC was not changed. Remove the PVC's entry from ConfigMap/%s/%s", k.name, texts.SafeValue(disk.PVC),
 		texts.SafeValue(disk.Replica.String()), scope.Namespace, regions.StateConfigMapName(scope.Deployment))
 }
 
 func (k volumeRetainer) preconditionError(d liveVolume, reason string) error {
-	return &ObjectChangedError{Cluster: k.name, Object: pvcObjectRef(d.scope.Namespace, d.recorded.Claim), Err: errors.New(reason)}
+	return &ObjectChangedError{Cluster: k.name, Object: pvcObjectRef(d.scope.Namespace, d.recorded.PVC), Err: errors.New(reason)}
 }

@@ -40,7 +40,7 @@ func parseRetainedPVC(cluster, deployment string, pvc *corev1.PersistentVolumeCl
 	observed := toPVCState(pvc)
 	retention.Replica.Cluster = cluster // do not trust the annotation to name the cluster
 	return regions.RetainedVolume{
-		Claim: observed.Name, UID: observed.UID, Replica: retention.Replica, Since: retention.Since, Size: observed.Size,
+		PVC: observed.Name, UID: observed.UID, Replica: retention.Replica, Since: retention.Since, Size: observed.Size,
 		Volume:  observed.Volume,
 		Reclaim: string(retention.Reclaim), Terminating: observed.Terminating, Staged: retention.Staged,
 	}, true
@@ -70,12 +70,12 @@ func (d liveVolume) claimRefEquals(name, uid string) bool {
 
 // isClaimedByRecordedPVC is also true after the PVC has been deleted.
 func (d liveVolume) isClaimedByRecordedPVC() bool {
-	return d.recorded.UID != "" && d.claimRefEquals(d.recorded.Claim, d.recorded.UID)
+	return d.recorded.UID != "" && d.claimRefEquals(d.recorded.PVC, d.recorded.UID)
 }
 
 // isBindingInProgress reports whether the controller is about to bind the PV to the recorded PVC.
 func (d liveVolume) isBindingInProgress() bool {
-	return d.claimRefEquals(d.recorded.Claim, "") ||
+	return d.claimRefEquals(d.recorded.PVC, "") ||
 		d.pv != nil && d.pv.Spec.ClaimRef == nil && d.pvc != nil && d.pvc.Status.Phase == corev1.ClaimBound
 }
 
@@ -85,8 +85,8 @@ func (d liveVolume) retentionAnnotation() *retentionInfo {
 		return nil
 	}
 	retention := parseRetentionInfo(d.pv, d.scope.Deployment)
-	if retention == nil || (retention.Claim != d.recorded.Claim || retention.UID != d.recorded.UID) &&
-		retention.RetainedPVCName() != d.recorded.Claim {
+	if retention == nil || (retention.PVC != d.recorded.PVC || retention.UID != d.recorded.UID) &&
+		retention.RetainedPVCName() != d.recorded.PVC {
 		return nil
 	}
 	return retention
@@ -108,7 +108,7 @@ func (d liveVolume) interruptedAttachment() *retentionInfo {
 		return nil
 	}
 	if retention := parseRetentionInfo(d.pv, d.scope.Deployment); retention != nil && retention.Attaching &&
-		retention.Claim == d.recorded.Claim {
+		retention.PVC == d.recorded.PVC {
 		return retention
 	}
 	return nil

@@ -29,13 +29,13 @@ func TestClusterStateRecognisesRetainedPVCs(t *testing.T) {
 	}
 	state := observe("bank", pvc(retainedName, retentionAnnotationJSON), pvc("data-bank-0", retentionAnnotationJSON), pvc("photos",
 		retentionAnnotationJSON))
-	assert.DeepEqual(t, state.Kept, []regions.RetainedVolume{{
-		Claim: retainedName, UID: "new", Replica: regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 3}, Size: "0", Volume: "pv",
+	assert.DeepEqual(t, state.RetainedPVCs, []regions.RetainedVolume{{
+		PVC: retainedName, UID: "new", Replica: regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 3}, Size: "0", Volume: "pv",
 		Since: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC), Reclaim: "Delete",
 	}})
-	assert.Assert(t, len(state.Claims) == 1 && state.Claims[0].Name == "data-bank-0", "%+v", state.Claims)
-	assert.Equal(t, len(observe("shop", pvc(retainedName, retentionAnnotationJSON)).Kept)+len(observe("bank", pvc(retainedName,
-		"{")).Kept), 0)
+	assert.Assert(t, len(state.PVCs) == 1 && state.PVCs[0].Name == "data-bank-0", "%+v", state.PVCs)
+	assert.Equal(t, len(observe("shop", pvc(retainedName, retentionAnnotationJSON)).RetainedPVCs)+len(observe("bank", pvc(retainedName,
+		"{")).RetainedPVCs), 0)
 }
 
 func TestStateRoundTripsDiscardedVolumes(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 )
 
 // FindRetainedVolumes fills state.Retained with the PVs that quorate set to Retain and that no retained PVC accounts for. If listing PVs
-// is forbidden, it reads those that the state ConfigMap names, and notes that in state.NotLooked. A PV that cannot be read is added as
+// is forbidden, it reads those that the state ConfigMap names, and notes that in state.Forbidden. A PV that cannot be read is added as
 // unverified.
 func (k volumeRetainer) FindRetainedVolumes(ctx context.Context, scope Scope, state *regions.ClusterState) error {
 	var list *corev1.PersistentVolumeList
@@ -29,7 +29,7 @@ func (k volumeRetainer) FindRetainedVolumes(ctx context.Context, scope Scope, st
 	if !apierrors.IsForbidden(err) {
 		return err
 	}
-	state.NotLooked = slices.Sorted(slices.Values(append(slices.Clone(state.NotLooked), regions.UnreadPVList)))
+	state.Forbidden = slices.Sorted(slices.Values(append(slices.Clone(state.Forbidden), regions.UnreadPVList)))
 	for _, disk := range state.UnaccountedRetainedPVs() {
 		switch volume, err := k.getPV(ctx, disk.Volume); {
 		case apierrors.IsForbidden(err):

@@ -32,7 +32,7 @@ func (r *volumeFixture) findRetainedVolumes() []regions.RetainedVolume {
 func testRestoreWhilePVCExists(t *testing.T, r *volumeFixture) {
 	r.retryThroughCrashes((*Cluster).RetainVolume)
 	found := r.findRetainedVolumes()
-	assert.Assert(t, len(found) == 1 && found[0].Claim == r.disk.Claim && !found[0].Unbound, "%+v", found)
+	assert.Assert(t, len(found) == 1 && found[0].PVC == r.disk.PVC && !found[0].Unbound, "%+v", found)
 	restored, err := r.admin.RestoreVolume(t.Context(), r.scope, r.disk)
 	assert.Assert(t, restored && err == nil, err)
 	assert.Equal(t, r.mustGetPV().Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimDelete)
@@ -51,7 +51,7 @@ func testNoRestoreAfterPVCDeletion(t *testing.T, r *volumeFixture) {
 		assert.Equal(t, r.mustGetPV().Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimRetain)
 	}
 	found := r.findRetainedVolumes()
-	assert.Assert(t, len(found) == 1 && found[0].Claim == r.disk.RetainedPVCName() && found[0].Unbound, "%+v", found)
+	assert.Assert(t, len(found) == 1 && found[0].PVC == r.disk.RetainedPVCName() && found[0].Unbound, "%+v", found)
 	assert.Equal(t, r.discardThroughCrashes(found[0].Ref()), "")
 	assert.Assert(t, r.mustGetPV() == nil)
 }
@@ -60,10 +60,10 @@ func testNoRestoreAfterPVCDeletion(t *testing.T, r *volumeFixture) {
 func testDiscardSparesVolumeInUse(t *testing.T, r *volumeFixture) {
 	r.retryThroughCrashes((*Cluster).RetainVolume)
 	forged := r.disk
-	forged.Claim = r.disk.RetainedPVCName()
+	forged.PVC = r.disk.RetainedPVCName()
 	remains, err := r.admin.DiscardVolume(t.Context(), r.scope, forged)
 	assert.Assert(t, remains.Retained && err == nil, "%+v, %v", remains, err)
-	assert.Equal(t, r.mustGetPV().Spec.ClaimRef.Name, r.disk.Claim)
+	assert.Equal(t, r.mustGetPV().Spec.ClaimRef.Name, r.disk.PVC)
 	assert.Equal(t, r.mustGetPV().Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimRetain)
 }
 

@@ -62,10 +62,10 @@ func newUnwatchedVolumeFixture(t *testing.T) *volumeFixture {
 	applyAsManager(t, admin, newStatefulSetManifest(namespace, 1), "test", false)
 	eventually(t, "a replica with its PVC", func() bool {
 		state := r.mustObserveState()
-		return len(state.Pods) == 1 && state.Pods[0].IsUp() && state.Claims[0].Phase == "Bound"
+		return len(state.Pods) == 1 && state.Pods[0].IsUp() && state.PVCs[0].Phase == "Bound"
 	})
 	r.disk = regions.VolumesToRetain(r.mustObserveState(), regions.ReplicaID{Cluster: "c1", Pool: "db"}, time.Unix(1800000000, 0).UTC())[0]
-	assert.Assert(t, r.mustGetPVC(r.disk.Claim).Annotations["volume.kubernetes.io/selected-node"] != "",
+	assert.Assert(t, r.mustGetPVC(r.disk.PVC).Annotations["volume.kubernetes.io/selected-node"] != "",
 		"the PVC was bound without a consumer")
 	return r
 }
@@ -73,7 +73,7 @@ func newUnwatchedVolumeFixture(t *testing.T) *volumeFixture {
 // assertPVNeverRebindable watches the PV until the test ends, and fails if a new PVC with the original name could ever bind to it.
 func (r *volumeFixture) assertPVNeverRebindable() {
 	r.watchPV(func(volume *corev1.PersistentVolume) {
-		if ref := volume.Spec.ClaimRef; ref == nil || ref.Name == r.disk.Claim && string(ref.UID) != r.disk.UID {
+		if ref := volume.Spec.ClaimRef; ref == nil || ref.Name == r.disk.PVC && string(ref.UID) != r.disk.UID {
 			r.t.Errorf("the PV was available to a new PVC with the previous name: %+v", ref)
 		}
 	})
@@ -149,7 +149,7 @@ func (r *volumeFixture) retryThroughCrashes(call retentionCall) (writes int) {
 func (r *volumeFixture) scaleDownToZero() {
 	r.t.Helper()
 	applyAsManager(r.t, r.admin, newStatefulSetManifest(r.scope.Namespace, 0), "test", false)
-	eventually(r.t, "the PVC is deleted", func() bool { return r.mustGetPVC(r.disk.Claim) == nil })
+	eventually(r.t, "the PVC is deleted", func() bool { return r.mustGetPVC(r.disk.PVC) == nil })
 }
 
 // discardThroughCrashes discards a volume, crashing after every write, and returns the description of what remains.

@@ -39,11 +39,11 @@ func testRetainWhileReplicaIsReplaced(t *testing.T, r *volumeFixture) {
 	assert.ErrorIs(t, r.admin.RebindRetainedVolume(ctx, r.scope, r.disk), ErrObjectChanged, "its pod still runs")
 	eventually(t, "the replica has a new PV", func() bool {
 		state := r.mustObserveState()
-		if len(state.Pods) == 1 && (r.disk.FindPVC(state) != nil || len(state.Claims) == 0) {
+		if len(state.Pods) == 1 && (r.disk.FindPVC(state) != nil || len(state.PVCs) == 0) {
 			// retried at the next poll
 			_ = r.admin.DeletePod(ctx, r.scope.Namespace, "db-0", state.Pods[0].UID, state.Pods[0].ResourceVersion)
 		}
-		return len(state.Claims) == 1 && state.Claims[0].UID != r.disk.UID && state.Claims[0].Phase == "Bound"
+		return len(state.PVCs) == 1 && state.PVCs[0].UID != r.disk.UID && state.PVCs[0].Phase == "Bound"
 	})
 	assert.Equal(t, r.retryThroughCrashes((*Cluster).RebindRetainedVolume), 2)
 	eventually(t, "the retained PVC is bound without a consumer", func() bool {
@@ -58,17 +58,17 @@ func testRetainWhileReplicaIsReplaced(t *testing.T, r *volumeFixture) {
 	assert.DeepEqual(t, retained.Spec.AccessModes, before.Spec.AccessModes)
 	assert.DeepEqual(t, r.mustGetPV().Finalizers, before.Finalizers)
 	want := []regions.RetainedVolume{{
-		Claim: retained.Name, UID: string(retained.UID), Replica: r.disk.Replica, Since: r.disk.Since, Size: "1Gi", Volume: r.disk.Volume,
+		PVC: retained.Name, UID: string(retained.UID), Replica: r.disk.Replica, Since: r.disk.Since, Size: "1Gi", Volume: r.disk.Volume,
 		Reclaim: "Delete",
 	}}
 	for _, observed := range []regions.ClusterState{state, (<-r.admin.Watch(ctx, r.scope)).State} {
-		assert.DeepEqual(t, observed.Kept, want)
-		assert.Assert(t, len(observed.Claims) == 1 && observed.Claims[0].Volume != r.disk.Volume, "%+v", observed.Claims)
+		assert.DeepEqual(t, observed.RetainedPVCs, want)
+		assert.Assert(t, len(observed.PVCs) == 1 && observed.PVCs[0].Volume != r.disk.Volume, "%+v", observed.PVCs)
 	}
 
-	assert.Equal(t, r.discardThroughCrashes(state.Kept[0].Ref()), "")
+	assert.Equal(t, r.discardThroughCrashes(state.RetainedPVCs[0].Ref()), "")
 	assert.Assert(t, r.mustGetPV() == nil)
-	assert.DeepEqual(t, r.mustObserveState().Claims, state.Claims)
+	assert.DeepEqual(t, r.mustObserveState().PVCs, state.PVCs)
 	assert.Equal(t, r.retryThroughCrashes((*Cluster).RebindRetainedVolume), 0)
 }
 
@@ -105,12 +105,12 @@ func testDiscardKeepsPVWithRetainPolicy(t *testing.T, r *volumeFixture) {
 	r.retryThroughCrashes((*Cluster).DeleteReplicaPVC)
 	r.scaleDownToZero()
 	r.retryThroughCrashes((*Cluster).RebindRetainedVolume)
-	retained := r.mustObserveState().Kept[0]
+	retained := r.mustObserveState().RetainedPVCs[0]
 	assert.Equal(t, retained.Reclaim, regions.ReclaimRetain)
 	message := r.discardThroughCrashes(retained.Ref())
 	assert.Assert(t, strings.Contains(message, r.mustGetPV().Spec.HostPath.Path), "the disk is not named: %q", message)
 	assert.Equal(t, r.mustGetPV().Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimRetain)
-	assert.Assert(t, r.mustGetPVC(retained.Claim) == nil)
+	assert.Assert(t, r.mustGetPVC(retained.PVC) == nil)
 }
 
 // Write access to one namespace's state ConfigMap must not affect PVs of other namespaces or unrelated PVCs.
@@ -128,7 +128,7 @@ func testForgedStateCausesNoWrites(t *testing.T, r *volumeFixture) {
 		return err
 	}
 	calls := []retentionCall{(*Cluster).RetainVolume, (*Cluster).DeleteReplicaPVC, (*Cluster).RebindRetainedVolume, discard}
-	foreign := r.mustGetPVC(own.Claim)
+	foreign := r.mustGetPVC(own.PVC)
 	foreign.ObjectMeta, foreign.Spec.VolumeName = metav1.ObjectMeta{Name: "photos"}, ""
 	pvcs := r.admin.clientset.CoreV1().PersistentVolumeClaims(r.scope.Namespace)
 	foreign, err := pvcs.Create(t.Context(), foreign, metav1.CreateOptions{})
@@ -144,7 +144,7 @@ func testForgedStateCausesNoWrites(t *testing.T, r *volumeFixture) {
 		"no UID":                        {forge(func(g *regions.RetainedVolumeRef) { g.UID = "" }), calls},
 		"another replica":               {forge(func(g *regions.RetainedVolumeRef) { g.Replica.Ordinal = 7 }), calls},
 		"an unrelated PVC": {
-			regions.RetainedVolumeRef{Replica: own.Replica, Claim: "photos", UID: string(foreign.UID)},
+			regions.RetainedVolumeRef{Replica: own.Replica, PVC: "photos", UID: string(foreign.UID)},
 			calls,
 		},
 	} {
@@ -178,8 +178,8 @@ func testDiscardWithoutPVPermissions(t *testing.T, r *volumeFixture) {
 		remains, err = user.DiscardVolume(ctx, r.scope, r.disk) // forbidden until the RoleBinding takes effect
 		return err == nil && remains.Awaited == ""
 	})
-	assert.Assert(t, remains.Stays != "" && r.mustGetPVC(r.disk.Claim) == nil, "%+v", remains)
-	r.disk.Claim = r.disk.RetainedPVCName()
+	assert.Assert(t, remains.Stays != "" && r.mustGetPVC(r.disk.PVC) == nil, "%+v", remains)
+	r.disk.PVC = r.disk.RetainedPVCName()
 	_, err = user.DiscardVolume(ctx, r.scope, r.disk)
 	_, refused := errors.AsType[*Forbidden](err)
 	assert.Assert(t, refused, "%v", err)
@@ -197,8 +197,8 @@ func testPVOnDeletedNodeIsDetected(t *testing.T, r *volumeFixture) {
 	})
 	applyAsManager(t, r.admin, newStatefulSetManifest(r.scope.Namespace, 2), "test", false)
 	eventually(t, "the node is reported missing", func() bool {
-		return slices.ContainsFunc(r.mustObserveState().Claims, func(c regions.PVCState) bool { return c.NodeGone != "" })
+		return slices.ContainsFunc(r.mustObserveState().PVCs, func(c regions.PVCState) bool { return c.NodeGone != "" })
 	})
-	pvcs := r.mustObserveState().Claims
+	pvcs := r.mustObserveState().PVCs
 	assert.DeepEqual(t, []string{pvcs[0].NodeGone, pvcs[1].NodeGone}, []string{"", "former-node"})
 }

@@ -26,8 +26,8 @@ func TestClusterStateMarksTerminatingObjects(t *testing.T) {
 	if !state.NamespaceExists || !state.NamespaceTerminating {
 		t.Errorf("the namespace is not reported as terminating: %+v", state)
 	}
-	if len(state.Claims) != 2 || state.Claims[0].Terminating || !state.Claims[1].Terminating || state.Claims[1].Volume != "pv" {
-		t.Errorf("PVCs are %+v", state.Claims)
+	if len(state.PVCs) != 2 || state.PVCs[0].Terminating || !state.PVCs[1].Terminating || state.PVCs[1].Volume != "pv" {
+		t.Errorf("PVCs are %+v", state.PVCs)
 	}
 	if len(state.Nodes) != 2 || state.Nodes[0].Leaving || !state.Nodes[1].Leaving || state.Nodes[1].IsSchedulable() {
 		t.Errorf("nodes are %+v", state.Nodes)

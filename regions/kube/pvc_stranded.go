@@ -25,7 +25,7 @@ func (o stateObserver) findPVPlacements(ctx context.Context, info clusterInfo, s
 		return nil, nil //nolint:nilnil // the nodes were not read
 	}
 	volumeOf := map[string]string{}
-	for _, c := range state.Claims {
+	for _, c := range state.PVCs {
 		id, wanted := regions.ReplicaUsingPVC(state, c.Name)
 		scheduled := slices.ContainsFunc(state.Pods, func(p regions.PodState) bool {
 			node := findNode(info.nodes, "", p.Node)

@@ -38,7 +38,7 @@ func TestStateRoundTripsDrillNotes(t *testing.T) {
 	record, err := stateStore{&connection{name: "use1"}}.decodeState(&corev1.ConfigMap{Data: written})
 	assert.NilError(t, err)
 	assert.DeepEqual(t, record.DrillNotes, []regions.DrillNote{{
-		Run: "a", Who: "ana@laptop", Gap: 1200 * time.Millisecond, Asked: regions.ProbedDatabaseOnly, Audited: true, Acknowledged: 55,
+		Run: "a", User: "ana@laptop", Gap: 1200 * time.Millisecond, ProbeScope: regions.ProbedDatabaseOnly, Audited: true, Acknowledged: 55,
 	}})
 	same, err := encodeState(record, written)
 	assert.NilError(t, err)

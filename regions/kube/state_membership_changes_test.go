@@ -59,18 +59,18 @@ func TestStateRoundTripsMembershipChanges(t *testing.T) {
 	record, err := stateStore{&connection{name: "use1"}}.decodeState(&corev1.ConfigMap{Data: written})
 	assert.NilError(t, err)
 	disk := regions.RetainedVolumeRef{
-		Replica: id(2), Claim: "datadir-bank-2", UID: "two", Volume: "pvc-2", Since: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC),
+		Replica: id(2), PVC: "datadir-bank-2", UID: "two", Volume: "pvc-2", Since: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC),
 	}
-	assert.DeepEqual(t, record.Moves, []regions.MembershipChange{
+	assert.DeepEqual(t, record.MembershipChanges, []regions.MembershipChange{
 		{Replica: id(2), Kind: regions.MemberBeingReplaced, Members: []string{"7"}, Disks: []regions.RetainedVolumeRef{disk}, Ended: true},
 		{Replica: id(3), Kind: regions.MemberLeaving},
 		{Replica: id(4), Kind: regions.MemberJoining},
 	})
-	assert.DeepEqual(t, record.Left, []regions.RetainedVolumeRef{{Replica: id(5), Claim: "datadir-bank-5", UID: "five"}})
+	assert.DeepEqual(t, record.RetainedInPlace, []regions.RetainedVolumeRef{{Replica: id(5), PVC: "datadir-bank-5", UID: "five"}})
 	same, err := encodeState(record, written)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, same, written)
-	record.Moves, record.Left = nil, nil
+	record.MembershipChanges, record.RetainedInPlace = nil, nil
 	back, err := encodeState(record, written)
 	assert.NilError(t, err)
 	delete(written, "moves.json")

@@ -60,8 +60,8 @@ func TestStateRoundTripsRestore(t *testing.T) {
 	restore := &regions.RestoreRecord{
 		ID: "0123abcd", Snapshot: "sha256:aa", Phase: regions.RestoreSwitching, Undone: true, Run: "20260102T030405Z-abcdef", Epoch: 7,
 		At: at, Members: []regions.ReplicaID{id}, PreviousID: "111",
-		Previous: []regions.RetainedVolumeRef{{Replica: id, Claim: "data-bank-0", UID: "uid-old", Volume: "pv-old", Since: at}},
-		Incoming: []regions.RetainedVolumeRef{{Replica: id, Claim: "data-bank-0", UID: "0123abcd", Volume: "pv-new", Staged: true}},
+		Previous: []regions.RetainedVolumeRef{{Replica: id, PVC: "data-bank-0", UID: "uid-old", Volume: "pv-old", Since: at}},
+		Incoming: []regions.RetainedVolumeRef{{Replica: id, PVC: "data-bank-0", UID: "0123abcd", Volume: "pv-new", Staged: true}},
 		Data:     &regions.RestoredData{Revision: 40, Keys: 3, StartRevision: 1_000_000_040, From: id},
 	}
 	written, err := encodeState(regions.StateConfigMap{Restore: restore}, nil)

@@ -28,7 +28,7 @@ func TestRunHistoryIsAddedToStateOfCommit9edf4ca(t *testing.T) {
 		return data
 	}
 	run := regions.RunRecord{
-		ID: "20260301T100000Z-3d4e5f", Who: "ana@laptop", Started: time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC), Steps: 4,
+		ID: "20260301T100000Z-3d4e5f", User: "ana@laptop", Started: time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC), Steps: 4,
 	}
 	data := update(previous, func(record *regions.StateConfigMap) {
 		assert.Equal(t, record.Runs, regions.RunHistory(""))

@@ -88,8 +88,8 @@ func assertNoPodWasCreated(t *testing.T, c *Cluster, namespace string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(state.Pods)+len(state.Claims) != 0 {
-		t.Errorf("pods %v, PVCs %v; an installation starts with none", state.Pods, state.Claims)
+	if len(state.Pods)+len(state.PVCs) != 0 {
+		t.Errorf("pods %v, PVCs %v; an installation starts with none", state.Pods, state.PVCs)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // templates in reverse, and sets the StorageClass in the field instead of the annotation.
 func chartStatefulSet(namespace, version string) map[string]any {
 	sts := newStatefulSetManifest(namespace, 1)
-	data, logs := regions.ClaimTemplatesOf(sts)["data"], regions.ClaimTemplatesOf(newStatefulSetManifest(namespace, 1))["data"]
+	data, logs := regions.PVCTemplatesOf(sts)["data"], regions.PVCTemplatesOf(newStatefulSetManifest(namespace, 1))["data"]
 	metadata, spec := map[string]any{"name": "data", "labels": map[string]any{"chart": version}}, sts["spec"].(map[string]any)
 	data["metadata"], logs["metadata"] = metadata, map[string]any{"name": "logs"}
 	spec["replicas"], spec["updateStrategy"] = int64(1), map[string]any{"rollingUpdate": map[string]any{"partition": int64(0)}}

@@ -81,7 +81,7 @@ func TestWatchReconnectsAfterNetworkFailure(t *testing.T) {
 
 func hasPodCount(n int) func(Snapshot) bool {
 	return func(s Snapshot) bool {
-		return s.Err == nil && len(s.State.Pods) == n && len(s.State.Claims) == n && len(s.State.StatefulSets) == 1 &&
+		return s.Err == nil && len(s.State.Pods) == n && len(s.State.PVCs) == n && len(s.State.StatefulSets) == 1 &&
 			s.State.StatefulSets[0].ReplicasManagers != nil
 	}
 }

@@ -56,7 +56,7 @@ func (s credentialStore) StoreWebhookTokens(ctx context.Context, scope Scope, gr
 		watches[cluster] = endpointFromKubeconfig(entry)
 	}
 	maps.Copy(watches, scope.Webhook.Watches)
-	scope.Authority = &DNSServerScope{Watches: watches, Now: scope.Webhook.Now}
+	scope.DNSServer = &DNSServerScope{Watches: watches, Now: scope.Webhook.Now}
 	return s.StoreGrants(ctx, scope, grants)
 }
 

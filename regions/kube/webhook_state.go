@@ -25,7 +25,7 @@ const (
 
 // forWebhook returns the scope with which the functions for the DNS server act on the webhook.
 func (s Scope) forWebhook() Scope {
-	s.Authority, s.isWebhook = s.Webhook, true
+	s.DNSServer, s.isWebhook = s.Webhook, true
 	return s
 }
 

@@ -48,7 +48,7 @@ func TestLentLeaseReturnsToItsRun(t *testing.T) {
 func newWebhookScope(t *testing.T, c *Cluster, namespace string, now func() time.Time) Scope {
 	t.Helper()
 	scope := newInClusterDNSScope(t, c, namespace, now)
-	scope.Webhook, scope.Authority = scope.Authority, nil
+	scope.Webhook, scope.DNSServer = scope.DNSServer, nil
 	for _, object := range [][2]string{
 		{"ServiceAccount", regions.EvictionWebhookName("bank")},
 		{"ServiceAccount", drains.QualifiedName("bank", "c1")},

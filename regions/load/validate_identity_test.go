@@ -120,7 +120,7 @@ func TestReplicaIDBasesSurviveCanonicalYAML(t *testing.T) {
 func TestUpdatedReplicaIDs(t *testing.T) {
 	top, _ := parseIdentityTopology()
 	recording := func(ranges ...regions.ReplicaIDRange) regions.ClusterState {
-		return regions.ClusterState{Record: regions.StateConfigMap{Clusters: map[string]string{"one": "uid"}, ReplicaIDs: ranges}}
+		return regions.ClusterState{Stored: regions.StateConfigMap{Clusters: map[string]string{"one": "uid"}, ReplicaIDs: ranges}}
 	}
 	removed, forged := regions.ReplicaIDRange{"gone", "db", 40, 2}, regions.ReplicaIDRange{"forged", "db", 50, 1}
 	states := []regions.ClusterState{

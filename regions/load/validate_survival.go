@@ -217,7 +217,7 @@ func (c survivalValidator) setDefaultGoalAndVoters(total int) {
 		return
 	}
 	layout := c.t.LayoutUnderDefaultGoal(regions.DeclaredLayout(c.t).Members)
-	s.Failure, s.Voters = layout.Promise, layout.Voters
+	s.Failure, s.Voters = layout.Goal, layout.Voters
 	c.notef("spec.survive.failure", codeSurvivalGoalDefaulted, "",
 		"survive.failure is not set and defaults to \"%s\" (computed for %s)", s.Failure, texts.Count(s.Voters, "voter"))
 }

@@ -26,7 +26,7 @@ func regionTolerantReplicaCounts(model regions.Model, systemVoters, present int)
 			if model == regions.ModelQuorumGroup && total%2 == 0 {
 				continue // validation warns about an even number of voters
 			}
-			layout := regions.Layout{Model: model, Voters: suggestedRangeVoters, SystemVoters: systemVoters, Promise: regions.FailureRegion}
+			layout := regions.Layout{Model: model, Voters: suggestedRangeVoters, SystemVoters: systemVoters, Goal: regions.FailureRegion}
 			sizes := make([]int, count)
 			for i := range total {
 				region := strconv.Itoa(i % count)

@@ -160,5 +160,5 @@ func Problem(lb *regions.LoadBalancerState) string {
 // without a Service is reached at its pod IP.
 func AreRequired(t *regions.Topology, states []regions.ClusterState) bool {
 	return t.UsesLoadBalancers() &&
-		slices.ContainsFunc(states, func(s regions.ClusterState) bool { return s.Record.LoadBalancers.IsRequired() })
+		slices.ContainsFunc(states, func(s regions.ClusterState) bool { return s.Stored.LoadBalancers.IsRequired() })
 }

@@ -66,10 +66,10 @@ func (r Replica) DescribeBlocker(needsReady bool, format func(string) string) st
 	switch pod := r.Pod; {
 	case r.Process == Terminating:
 		return "the old pod is terminating"
-	case pod.Loose != nil && pod.Loose.Owner != "":
-		return "pod is owned by " + format(pod.Loose.Owner)
-	case pod.Loose != nil && len(pod.Loose.Lacks) > 0:
-		return "pod is missing label " + strings.Join(pod.Loose.Lacks, ", ") + ", which its StatefulSet and Service select on"
+	case pod.Orphaned != nil && pod.Orphaned.Owner != "":
+		return "pod is owned by " + format(pod.Orphaned.Owner)
+	case pod.Orphaned != nil && len(pod.Orphaned.Lacks) > 0:
+		return "pod is missing label " + strings.Join(pod.Orphaned.Lacks, ", ") + ", which its StatefulSet and Service select on"
 	case pod.StartFailure.Reason != "" && (r.IsFailing() || !pod.Ready && needsReady):
 		return "pod cannot start: " + format(pod.StartFailure.Reason)
 	case r.IsFailing():

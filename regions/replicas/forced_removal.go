@@ -11,7 +11,7 @@ import (
 // KeepsQuorum reports whether a quorum group keeps its quorum while the departing members are removed one at a time, in any order. If a
 // remaining voter is down, the result does not rely on the departing members, whose state is unknown.
 func KeepsQuorum(members, departing regions.DatabaseMembers, states []regions.ClusterState) bool {
-	voters := lists.Filter(members, func(m regions.DatabaseMember) bool { return !m.Gone && !m.Learner })
+	voters := lists.Filter(members, func(m regions.DatabaseMember) bool { return !m.Removed && !m.Learner })
 	remaining := lists.Filter(voters, func(m regions.DatabaseMember) bool { return !slices.Contains(departing.IDs(), m.ID) })
 	up := lists.Filter(remaining, func(m regions.DatabaseMember) bool {
 		return slices.ContainsFunc(states, func(s regions.ClusterState) bool {
@@ -24,13 +24,13 @@ func KeepsQuorum(members, departing regions.DatabaseMembers, states []regions.Cl
 
 // Unidentified returns the dead members whose address the database no longer has. Each may belong to any replica that is down.
 func Unidentified(members regions.DatabaseMembers) regions.DatabaseMembers {
-	return lists.Filter(members, func(m regions.DatabaseMember) bool { return !m.Gone && !m.Live && m.Address == "" })
+	return lists.Filter(members, func(m regions.DatabaseMember) bool { return !m.Removed && !m.Live && m.Address == "" })
 }
 
 // DecommissioningMember returns a replica's current member if the database is decommissioning it, and otherwise nothing. It ignores the
 // members of the replica's previous volumes.
 func DecommissioningMember(members regions.DatabaseMembers, id regions.ReplicaID) regions.DatabaseMembers {
-	if own := members.ForReplica(id); len(own) > 0 && own[len(own)-1].Leaving {
+	if own := members.ForReplica(id); len(own) > 0 && own[len(own)-1].Removing {
 		return own[len(own)-1:]
 	}
 	return nil
@@ -51,7 +51,7 @@ func InterruptedRemovals(t *regions.Topology, states []regions.ClusterState, now
 		return nil
 	}
 	runs, _ := regions.NewStateQuorum(t, nil).RecordedRuns(states, now) // corrupt entries are skipped
-	runs = lists.Filter(runs, func(run regions.KnownRun) bool { return run.Doubt == "" })
+	runs = lists.Filter(runs, func(run regions.KnownRun) bool { return run.Unconfirmed == "" })
 	out := map[string]InterruptedRemoval{}
 	for _, cluster := range clusters {
 		latest := func(kind regions.ChangeKind) int {
@@ -72,7 +72,7 @@ func InterruptedRemovals(t *regions.Topology, states []regions.ClusterState, now
 func clustersWithRecordedRemoval(t *regions.Topology, states []regions.ClusterState) []string {
 	var out []string
 	for _, s := range states {
-		for _, run := range s.Record.Changes {
+		for _, run := range s.Stored.Changes {
 			for _, c := range run.Changes {
 				if c.Kind == regions.ChangeClusterRemoved && t.RegionOf(c.Where) != "" && !regions.IsClusterBeingRemoved(t, c.Where) {
 					out = append(out, c.Where)
@@ -92,5 +92,5 @@ func (r InterruptedRemoval) HasRemoved(state regions.ClusterState, id regions.Re
 		return false
 	}
 	return state.Members != nil && len(state.Members.ForReplica(id))+len(Unidentified(state.Members)) == 0 &&
-		state.Record.MembershipChangeOf(id) == nil && len(regions.VolumesToRetain(state, id, time.Time{})) > 0
+		state.Stored.MembershipChangeOf(id) == nil && len(regions.VolumesToRetain(state, id, time.Time{})) > 0
 }

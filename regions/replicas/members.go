@@ -9,7 +9,7 @@ import (
 
 // HasQuorumWithout reports whether the voters whose pods are up form a quorum without one replica, whose vote still counts.
 func HasQuorumWithout(id regions.ReplicaID, members regions.DatabaseMembers, states []regions.ClusterState) bool {
-	voters := lists.Filter(members, func(m regions.DatabaseMember) bool { return !m.Gone && !m.Learner })
+	voters := lists.Filter(members, func(m regions.DatabaseMember) bool { return !m.Removed && !m.Learner })
 	others := lists.Filter(voters, func(m regions.DatabaseMember) bool { return m.Replica != id && m.Live && isUp(m.Replica, states) })
 	return 2*len(others) > len(voters)
 }
@@ -23,13 +23,13 @@ func UnstartedVoters(members regions.DatabaseMembers, states []regions.ClusterSt
 		})
 	}
 	return lists.Filter(members, func(m regions.DatabaseMember) bool {
-		return !m.Gone && !m.Learner && (!m.Started || awaited(m.Replica))
+		return !m.Removed && !m.Learner && (!m.Started || awaited(m.Replica))
 	})
 }
 
 // IsStoppedForRemoval reports whether a replica's removal is recorded and its StatefulSet no longer includes it.
 func IsStoppedForRemoval(state regions.ClusterState, id regions.ReplicaID) bool {
-	change := state.Record.MembershipChangeOf(id)
+	change := state.Stored.MembershipChangeOf(id)
 	return change != nil && change.Kind == regions.MemberLeaving && slices.ContainsFunc(state.StatefulSets,
 		func(sts regions.StatefulSetState) bool { return sts.Name == id.Pool && sts.Replicas <= id.Ordinal })
 }

@@ -20,7 +20,7 @@ func TestProcessAndCrashes(t *testing.T) {
 		crashing, cannotRun bool
 	}{
 		"up":                {regions.PodState{Phase: running, Ready: true}, Up, false, false},
-		"orphan":            {regions.PodState{Phase: running, Ready: true, Loose: unlabelled}, Unreachable, false, false},
+		"orphan":            {regions.PodState{Phase: running, Ready: true, Orphaned: unlabelled}, Unreachable, false, false},
 		"starting":          {regions.PodState{Phase: "Pending"}, Pending, false, false},
 		"image":             {regions.PodState{Phase: "Pending", Waiting: "ErrImagePull"}, Blocked, false, true},
 		"after a crash":     {regions.PodState{Phase: running, Waiting: backOff}, Blocked, true, true},

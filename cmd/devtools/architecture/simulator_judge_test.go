@@ -15,7 +15,7 @@ import (
 func findSurvivalArithmetic(sources []sourceFile) []string {
 	calculation := []string{
 		"Layout", "DeclaredLayout", "LiveLayout", "Membership", "ObservedMembership", "DisplayedFaultTolerance", "WorstFaultTolerance",
-		"CanSpreadVoters", "HasPlacesFor", "DatabaseHasData", "LifecycleEvidence", "Lifecycle", "InForce", "DisruptionOf",
+		"CanSpreadVoters", "HasPlacesFor", "DatabaseHasData", "LifecycleEvidence", "Lifecycle", "Applies", "DisruptionOf",
 	}
 	var found []string
 	for _, s := range sources {

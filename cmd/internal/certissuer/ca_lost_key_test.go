@@ -23,10 +23,10 @@ type fakeDatabase struct {
 func (w *testDeployment) observeClusters(context.Context) ([]planner.Observation, error) {
 	var out []planner.Observation
 	for _, c := range w.Topology.OrderedClusters() {
-		state := regions.ClusterState{Cluster: c.Name, Certificates: &w.clusters[c.Name].state, Record: w.database.record}
-		state.Certificates.Gone = len(w.clusters[c.Name].issued) == 0
+		state := regions.ClusterState{Cluster: c.Name, Certificates: &w.clusters[c.Name].state, Stored: w.database.record}
+		state.Certificates.IsMissing = len(w.clusters[c.Name].issued) == 0
 		if w.database.hasPVCs {
-			state.Claims = []regions.PVCState{{Name: "data-bank-0"}}
+			state.PVCs = []regions.PVCState{{Name: "data-bank-0"}}
 		}
 		if w.database.running {
 			volume := map[string]any{"secret": map[string]any{"secretName": regions.CertificatesName("bank")}}
@@ -48,7 +48,7 @@ func (w *testDeployment) observeClusters(context.Context) ([]planner.Observation
 
 func (w *testDeployment) fakeTrustReport(_ context.Context, id regions.ReplicaID) certificates.TrustReport {
 	if slices.Contains(w.database.unresponsive, id.Cluster) {
-		return certificates.TrustReport{Cluster: id.Cluster, Replica: id.Pod(), Silent: "refused"}
+		return certificates.TrustReport{Cluster: id.Cluster, Replica: id.Pod(), Problem: "refused"}
 	}
 	return certificates.TrustReport{Cluster: id.Cluster, Replica: id.Pod(), Trusted: w.clusters[id.Cluster].trusted}
 }
@@ -203,14 +203,14 @@ func TestUntrustedStoredCAIsRefused(t *testing.T) {
 	w.mustIssueAll(0)
 	w.database.running = true
 	observed, _ := w.observeClusters(t.Context())
-	if in := w.planInputWithCA(observed); planner.CARefusal(in) != nil || in.CA.Kept == "" {
+	if in := w.planInputWithCA(observed); planner.CARefusal(in) != nil || in.CA.Retained == "" {
 		t.Errorf("the replicas' own CA is refused: %+v", planner.CARefusal(in))
 	}
 	other, err := certificates.NewCA("bank", w.Now(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	content, err := certificates.Authorities{Present: other}.SecretData()
+	content, err := certificates.CAs{Present: other}.SecretData()
 	if err != nil {
 		t.Fatal(err)
 	}

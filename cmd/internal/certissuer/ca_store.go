@@ -20,7 +20,7 @@ type caStore struct{ Issuer }
 
 // ensureCAsForGeneration returns the CAs that a certificate generation needs, creating and replicating them if necessary. An unreachable
 // cluster is an error only if a CA has to be created.
-func (k caStore) ensureCAsForGeneration(ctx context.Context, generation int) (certificates.Authorities, error) {
+func (k caStore) ensureCAsForGeneration(ctx context.Context, generation int) (certificates.CAs, error) {
 	k.CA.mu.Lock()
 	defer k.CA.mu.Unlock()
 	found, copies, unreachable, err := k.readCACopies(ctx, regions.ClusterNames(k.Topology))
@@ -48,7 +48,7 @@ func (k caStore) ensureCAsForGeneration(ctx context.Context, generation int) (ce
 }
 
 // validateNextCA returns an error if the user-provided CA cannot replace the current one.
-func (k caStore) validateNextCA(found certificates.Authorities, generation int) error {
+func (k caStore) validateNextCA(found certificates.CAs, generation int) error {
 	next := k.CA.Next
 	switch {
 	case next == nil:
@@ -62,7 +62,7 @@ func (k caStore) validateNextCA(found certificates.Authorities, generation int) 
 }
 
 // replicateCA stores the CA in the clusters that should hold it, and updates outdated copies in the others.
-func (k caStore) replicateCA(ctx context.Context, found certificates.Authorities, copies map[string]certificates.Authorities) error {
+func (k caStore) replicateCA(ctx context.Context, found certificates.CAs, copies map[string]certificates.CAs) error {
 	content, err := found.SecretData()
 	if err != nil {
 		return err
@@ -82,13 +82,13 @@ func (k caStore) replicateCA(ctx context.Context, found certificates.Authorities
 // which of them hold the CA. unreachable joins the errors of the unreachable clusters.
 func (k caStore) readCACopies(
 	ctx context.Context, names []string,
-) (newest certificates.Authorities, copies map[string]certificates.Authorities, unreachable, err error) {
+) (newest certificates.CAs, copies map[string]certificates.CAs, unreachable, err error) {
 	results, err := queryClustersInParallel(ctx, names, k.readClusterCA)
 	if err != nil {
 		return newest, nil, nil, err
 	}
-	copies = map[string]certificates.Authorities{}
-	var stored []certificates.Authorities
+	copies = map[string]certificates.CAs{}
+	var stored []certificates.CAs
 	var storingClusters []string
 	for i, cluster := range names {
 		if results[i].unreachable != nil {
@@ -98,7 +98,7 @@ func (k caStore) readCACopies(
 		copies[cluster] = results[i].stored
 		stored, storingClusters = append(stored, results[i].stored), append(storingClusters, cluster)
 	}
-	newest, one, other, ok := certificates.NewestAuthorities(stored)
+	newest, one, other, ok := certificates.NewestCAs(stored)
 	if !ok {
 		return newest, nil, nil, fmt.Errorf("clusters %s and %s store different CAs in Secret %s. Delete the Secret in the cluster "+
 			"whose CA did not issue the replicas' certificates", storingClusters[one], storingClusters[other],
@@ -108,7 +108,7 @@ func (k caStore) readCACopies(
 }
 
 type caReadResult struct {
-	stored      certificates.Authorities
+	stored      certificates.CAs
 	unreachable error
 }
 
@@ -121,7 +121,7 @@ func (k caStore) readClusterCA(ctx context.Context, cluster string) (caReadResul
 		}
 		return caReadResult{}, err
 	}
-	found, err := certificates.ReadAuthorities(content)
+	found, err := certificates.ReadCAs(content)
 	if err != nil {
 		return caReadResult{}, fmt.Errorf("cannot read the CA from Secret %s in %s: %w", regions.CASecretName(k.Topology.Metadata.Name),
 			cluster, err)

@@ -22,7 +22,7 @@ func (p Issuer) useExternalCertificates(ctx context.Context, cluster string) err
 		return err
 	}
 	for i := range states {
-		states[i].Certificates.Brought = userProvided[i]
+		states[i].Certificates.Provided = userProvided[i]
 	}
 	desired := *certificates.ExternallyIssued(p.Topology, cluster, states)
 	desired.Generation = certificates.ExternalGeneration(p.Topology, cluster, states)
@@ -34,8 +34,8 @@ func (p Issuer) Trust(ctx context.Context, cluster string, desired regions.Certi
 	return p.Stores[cluster].PublishCertificates(ctx, p.Scopes[cluster], desired)
 }
 
-// HandOn distributes the certificates that cert-manager issued to a cluster's replicas.
-func (p Issuer) HandOn(ctx context.Context, cluster string, desired regions.CertificatesState) error {
+// Distribute distributes the certificates that cert-manager issued to a cluster's replicas.
+func (p Issuer) Distribute(ctx context.Context, cluster string, desired regions.CertificatesState) error {
 	return p.Stores[cluster].DistributeCertificates(ctx, p.Scopes[cluster], desired)
 }
 

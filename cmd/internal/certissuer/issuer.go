@@ -106,7 +106,7 @@ func (p Issuer) Issue(ctx context.Context, cluster string, generation int) error
 // reusableCertificates returns a cluster's current certificates if they stay in use during the rotation of a CA whose key is lost. It
 // returns nil if new ones must be issued, or have been requested since.
 func (p Issuer) reusableCertificates(
-	ctx context.Context, cluster string, found certificates.Authorities, generation int,
+	ctx context.Context, cluster string, found certificates.CAs, generation int,
 ) ([]kube.Certificate, error) {
 	if !found.Present.IsKeyLost() || certificates.RotationPhase(generation) != certificates.PhaseTrustBoth {
 		return nil, nil
@@ -155,8 +155,8 @@ func (p Issuer) issueAndVerify(cluster string, ca *certificates.CA, trusted []by
 	return issued, nil
 }
 
-// Shown reports whether a replica serves its recorded certificate.
-func (p Issuer) Shown(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
+// PresentsCertificate reports whether a replica serves its recorded certificate.
+func (p Issuer) PresentsCertificate(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
 	wanted, err := recordedServerChain(p.Profile.Certificates, state)
 	if err != nil {
 		return false, err

@@ -18,7 +18,7 @@ import (
 // CheckResult is the result of checking the certificate that a replica serves.
 type CheckResult struct {
 	Replica regions.ReplicaID
-	Ends    time.Time // expiry; zero if the replica served no certificate
+	Expires time.Time // expiry; zero if the replica served no certificate
 	Problem string    // empty if the certificate is valid
 	// CAUnread is true if reading the CA's private key is forbidden, so that the certificate was not compared with it.
 	CAUnread bool
@@ -57,11 +57,11 @@ func (p Issuer) CheckReplicas(ctx context.Context, observed []planner.Observatio
 				return
 			}
 			expiry, problem := p.verifyServedChain(states, chain, out[i].Replica, names)
-			out[i].Ends, out[i].Problem = expiry, cmp.Or(problem, describeUntrustedCA(ca, out[i].Replica, reports))
+			out[i].Expires, out[i].Problem = expiry, cmp.Or(problem, describeUntrustedCA(ca, out[i].Replica, reports))
 		})
 	}
 	group.Wait()
-	slices.SortStableFunc(out, func(a, b CheckResult) int { return cmp.Or(a.Ends.Compare(b.Ends), a.Replica.Compare(b.Replica)) })
+	slices.SortStableFunc(out, func(a, b CheckResult) int { return cmp.Or(a.Expires.Compare(b.Expires), a.Replica.Compare(b.Replica)) })
 	return out
 }
 
@@ -85,10 +85,11 @@ func describeUntrustedCA(ca planner.CA, id regions.ReplicaID, reports []certific
 	own := certificates.ComputeMajorityTrust(slices.DeleteFunc(slices.Clone(reports), func(w certificates.TrustReport) bool {
 		return w.Cluster != id.Cluster || w.Replica != "" && w.Replica != id.Pod()
 	}))
-	if ca.Kept == "" || own.Trusted == "" || own.IncludesAny(ca.Kept) {
+	if ca.Retained == "" || own.Trusted == "" || own.IncludesAny(ca.Retained) {
 		return ""
 	}
-	return "was not issued by the deployment's CA (stored in " + strings.Join(ca.KeptIn, ", ") + "), and the replica does not trust the " +
+	return "was not issued by the deployment's CA (stored in " + strings.Join(ca.RetainedIn, ", ") +
+		"), and the replica does not trust the " +
 		"deployment's CA"
 }
 

@@ -24,7 +24,7 @@ func (p Issuer) FindCA(ctx context.Context, observed []planner.Observation) plan
 }
 
 func (p Issuer) findCAFromReports(ctx context.Context, observed []planner.Observation, reports []certificates.TrustReport) planner.CA {
-	out := planner.CA{Asked: true, Trust: certificates.ComputeMajorityTrust(reports)}
+	out := planner.CA{WasRead: true, Trust: certificates.ComputeMajorityTrust(reports)}
 	found, copies, unreachable, err := caStore{p}.readCACopies(ctx, planner.ReachableClusters(observed))
 	if found.Present == nil {
 		err = cmp.Or(err, unreachable)
@@ -39,16 +39,16 @@ func (p Issuer) findCAFromReports(ctx context.Context, observed []planner.Observ
 		out.Problem = err.Error()
 	}
 	if err == nil && found.Present != nil {
-		out.Kept = string(found.Present.Certificate())
+		out.Retained = string(found.Present.Certificate())
 		if found.Next != nil {
-			out.Kept += string(found.Next.Certificate())
+			out.Retained += string(found.Next.Certificate())
 		}
 		if found.Present.IsKeyLost() {
 			out.Replaces = found.IssuingGeneration(found.Since)
 		}
 		for _, cluster := range planner.ReachableClusters(observed) {
 			if copies[cluster].Present != nil {
-				out.KeptIn = append(out.KeptIn, cluster)
+				out.RetainedIn = append(out.RetainedIn, cluster)
 			}
 		}
 	}
@@ -59,7 +59,7 @@ func (p Issuer) findCAFromReports(ctx context.Context, observed []planner.Observ
 func (p Issuer) collectTrustReports(ctx context.Context, states []regions.ClusterState) []certificates.TrustReport {
 	var out []certificates.TrustReport
 	for _, state := range states {
-		recorded := state.Record.Trust.Trusted
+		recorded := state.Stored.Trust.Trusted
 		if recorded == "" && state.Certificates != nil {
 			recorded = state.Certificates.Trusted
 		}
@@ -88,7 +88,7 @@ func (p Issuer) collectTrustReports(ctx context.Context, states []regions.Cluste
 func (p Issuer) queryReplicaTrust(ctx context.Context, id regions.ReplicaID) certificates.TrustReport {
 	out := certificates.TrustReport{Cluster: id.Cluster, Replica: id.Pod()}
 	if p.ReadOnly {
-		out.Silent = "not queried because of --read-only"
+		out.Problem = "not queried because of --read-only"
 		return out
 	}
 	ctx, cancel := context.WithTimeout(ctx, replicaQueryTimeout)
@@ -99,12 +99,12 @@ func (p Issuer) queryReplicaTrust(ctx context.Context, id regions.ReplicaID) cer
 	group.Go(func() {
 		chain, err := p.FetchServedChain(ctx, id)
 		if handshakeErr = err; err == nil {
-			out.Shown = string(certificates.Encode(chain[:1]))
+			out.Served = string(certificates.Encode(chain[:1]))
 		}
 	})
 	group.Wait()
-	if out.Trusted == "" && out.Shown == "" {
-		out.Silent = errors.Join(readErr, handshakeErr).Error()
+	if out.Trusted == "" && out.Served == "" {
+		out.Problem = errors.Join(readErr, handshakeErr).Error()
 	}
 	return out
 }
@@ -134,8 +134,8 @@ func (p Issuer) readMountedCertificateFile(ctx context.Context, id regions.Repli
 	return result.Stdout, nil
 }
 
-// Arrived reports whether a replica's container has its cluster's current CA bundle.
-func (p Issuer) Arrived(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
+// HasCABundle reports whether a replica's container has its cluster's current CA bundle.
+func (p Issuer) HasCABundle(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool, error) {
 	if len(p.Profile.Certificates.Print) == 0 {
 		return true, nil // cannot be checked
 	}
@@ -143,8 +143,8 @@ func (p Issuer) Arrived(ctx context.Context, id regions.ReplicaID, state regions
 	return strings.TrimSpace(trusted) == strings.TrimSpace(state.Trusted), err
 }
 
-// Own returns the certificates that a replica serves and has mounted. Those that cannot be read stay empty.
-func (p Issuer) Own(ctx context.Context, id regions.ReplicaID) planner.UserCertificate {
+// ReadUserCertificate returns the certificates that a replica serves and has mounted. Those that cannot be read stay empty.
+func (p Issuer) ReadUserCertificate(ctx context.Context, id regions.ReplicaID) planner.UserCertificate {
 	var out planner.UserCertificate
 	if p.ReadOnly {
 		return out
@@ -158,12 +158,12 @@ func (p Issuer) Own(ctx context.Context, id regions.ReplicaID) planner.UserCerti
 		}
 	}
 	chain, err := p.FetchServedChain(ctx, id)
-	out.Shown = string(certificates.Encode(chain))
+	out.Served = string(certificates.Encode(chain))
 	if port := p.Profile.CommandLine.TLS.PeerAuth.Port; port != "" {
 		peer, peerErr := p.fetchChainFromPort(ctx, id, port)
 		out.Peer = string(certificates.Encode(peer))
 		if err = cmp.Or(err, peerErr); err != nil {
-			out.Unseen = err.Error()
+			out.ReadError = err.Error()
 		}
 	}
 	return out

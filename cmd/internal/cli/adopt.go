@@ -68,11 +68,12 @@ func adoptCommand(a *app) *cobra.Command {
 	flags.StringArrayVar(&o.clusters, "cluster", nil, "cluster in which the database runs, as `NAME=CONTEXT@REGION` (repeatable)")
 	flags.StringArrayVar(&o.namespaces, "namespace", nil, "`namespace` of the database, or CLUSTER=NAMESPACE if it differs between "+
 		"clusters (default: default)")
-	flags.StringArrayVar(&o.options.Sets, "statefulset", nil, "`name` of the database's StatefulSet; required if the namespace has more "+
-		"than one")
+	flags.StringArrayVar(&o.options.StatefulSets, "statefulset", nil,
+		"`name` of the database's StatefulSet; required if the namespace has more "+
+			"than one")
 	flags.StringVar(&o.options.Name, "name", "", "`name` of the deployment (default: the name of the StatefulSet)")
 	flags.StringVar(&o.options.Zone, "dns-zone", "", "DNS `zone` for the replicas' cross-cluster DNS names")
-	flags.StringArrayVar(&o.options.Authorities, "dns-authority", nil, "authoritative DNS server for --dns-zone, as `host:port`; "+
+	flags.StringArrayVar(&o.options.DNSServers, "dns-authority", nil, "authoritative DNS server for --dns-zone, as `host:port`; "+
 		"required to run a plan, except in a sandbox (repeatable)")
 	flags.StringVar(&o.options.Model, "model", "", "quorum `model` of a database that has no built-in profile: \"quorum-group\" (all "+
 		"replicas vote in one group) or \"none\"")
@@ -102,9 +103,9 @@ func (a adoptCmd) adopt(ctx context.Context, o adoptOptions) error {
 	for _, note := range result.Notes {
 		fmt.Fprintln(a.err, "note: "+texts.SafeLine(note))
 	}
-	if len(o.into) > 0 && len(o.options.Authorities) > 0 {
+	if len(o.into) > 0 && len(o.options.DNSServers) > 0 {
 		fmt.Fprintf(a.err, "start the DNS server before adopting the database: quorate dns serve -f %s --listen %s\n",
-			filepath.Join(o.dir, adopt.RegionExpansionFile), o.options.Authorities[0])
+			filepath.Join(o.dir, adopt.RegionExpansionFile), o.options.DNSServers[0])
 	}
 	if err := a.runAdoptionPlan(ctx, o, file); err != nil || len(o.into) == 0 {
 		return err
@@ -128,7 +129,7 @@ func (a adoptCmd) generateFiles(ctx context.Context, o adoptOptions) (adopt.Resu
 	if err != nil {
 		return result, classifyAdoptError(err)
 	}
-	o.options.Unasked = a.session.DiagnoseProfileHooks(ctx, clusters, result.Files["topology.yaml"])
+	o.options.HooksUnusable = a.session.DiagnoseProfileHooks(ctx, clusters, result.Files["topology.yaml"])
 	if len(o.into) > 0 {
 		if err := a.session.PreflightRegionExpansion(ctx, all); err != nil {
 			return result, err

@@ -139,8 +139,9 @@ func connectionHints(t *regions.Topology, profile profiles.Profile, desired map[
 	addsReplica := func(s planner.Step) bool {
 		return s.Traits().Replicas == planner.EffectAdds && !s.Payload.Replaces && !s.Payload.Missing
 	}
-	restoresRegion := plan.HasStep(func(t planner.Traits) bool { return t.BringsBack })
-	changesReplicas := slices.ContainsFunc(plan.Steps, addsReplica) && !restoresRegion || len(plan.RemovedReplicas())+len(plan.Leavers) > 0
+	restoresRegion := plan.HasStep(func(t planner.Traits) bool { return t.RestoresReplicas })
+	changesReplicas := slices.ContainsFunc(plan.Steps, addsReplica) && !restoresRegion ||
+		len(plan.RemovedReplicas())+len(plan.RemovedClusters) > 0
 	text := terraform.ConnectionString(t, profile)
 	if single := endpoints.ConnectionString(t, desired); single != "" {
 		return endpointHints(describeEndpoint(single, endpoints.Warnings(t, desired)), text, profile, plan, changesReplicas)
@@ -153,7 +154,7 @@ func connectionHints(t *regions.Topology, profile profiles.Profile, desired map[
 		return fmt.Sprintf("to connect to the database: %s\nconnection string: %s\n", profile.Client.Usage(), text)
 	case changesReplicas && text != "" && !plan.Destroys:
 		return fmt.Sprintf("the replicas have changed; update the connection string of your clients: %s\n", text)
-	case text != "" && plan.HasStep(func(t planner.Traits) bool { return t.News == regions.ChangeMemberList }):
+	case text != "" && plan.HasStep(func(t planner.Traits) bool { return t.HistoryChange == regions.ChangeMemberList }):
 		return "connection string: " + text + "\n" // the run may have finished an interrupted installation
 	}
 	return ""

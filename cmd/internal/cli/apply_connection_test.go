@@ -31,7 +31,7 @@ func TestConnectionStringFollowsReplicaChanges(t *testing.T) {
 		"health check":    {planner.Step{Kind: planner.KindHealthCheck}, false, false},
 	} {
 		plan := &planner.Plan{Steps: []planner.Step{c.step}}
-		plan.Promise.InForce = !c.installs
+		plan.Goal.Applies = !c.installs
 		text := connectionHints(topology, profile, nil, plan)
 		const want = "db://db-0.eu.example.com:7000,db-1.eu.example.com:7000/a"
 		assert.Check(t, strings.Contains(text, want) == c.prints, "%s: %s", name, text)

@@ -30,7 +30,7 @@ func (e stalePlanError) Error() string {
 // checkOverrides checks that the command line repeats the override flags of a saved plan, and copies the plan's values into the session.
 // It accepts and ignores --reapply if the plan was saved without it.
 func (a *app) checkOverrides(file string, saved planner.Baseline) error {
-	if len(a.planOptions.Without) > 0 {
+	if len(a.planOptions.ExcludedRegions) > 0 {
 		return failure.WithHint(failure.InvalidInput(errors.New("--exclude-region cannot be used with a saved plan. To apply a saved "+
 			"plan, "+
 			"every region must take part in the deployment lock")),
@@ -41,9 +41,9 @@ func (a *app) checkOverrides(file string, saved planner.Baseline) error {
 	}
 	given := &a.session.PlanOptions
 	passed := planner.Baseline{
-		ForceManagers: given.ForceManagers, Again: given.Again && saved.Again, NewCA: given.NewCA, ExpectNodes: given.ExpectNodes,
-		Rebuilt: given.Rebuilt, LoseDisk: given.LoseDisk, LeaveClaims: given.LeaveClaims, NewDisks: given.NewDisks,
-		RestartToGrow: given.RestartToGrow, GitOpsSuspended: given.GitOpsSuspended, SkipDataVolumeChecks: given.SkipDataVolumeChecks,
+		ForceManagers: given.ForceManagers, Reapply: given.Reapply && saved.Reapply, NewCA: given.NewCA, ExpectNodes: given.ExpectNodes,
+		Rebuilt: given.Rebuilt, DiscardVolume: given.DiscardVolume, KeepPVCNames: given.KeepPVCNames, NewVolumesOnly: given.NewVolumesOnly,
+		RestartToExpand: given.RestartToExpand, GitOpsSuspended: given.GitOpsSuspended, SkipDataVolumeChecks: given.SkipDataVolumeChecks,
 		CleanUp: given.CleanUp, DropTombstones: given.DropTombstones, AllowVotingChange: given.AllowVotingChange,
 	}.OverrideFlags()
 	all := saved.OverrideFlags()
@@ -65,7 +65,7 @@ func (a *app) checkOverrides(file string, saved planner.Baseline) error {
 			strings.Join(missing, " "))),
 			"to confirm the overrides, run: "+strings.Replace(a.applySavedPlanHint(file, all), "quorate apply", a.session.Command, 1))
 	}
-	given.Again, given.Rebuilt = saved.Again, saved.Rebuilt
+	given.Reapply, given.Rebuilt = saved.Reapply, saved.Rebuilt
 	return nil
 }
 
@@ -85,7 +85,7 @@ func (a applyCmd) applySavedPlan(ctx context.Context, file string, dryRun, skipP
 	if err != nil {
 		return failure.WithHint(err, a.unreadablePlanHint(file, err))
 	}
-	if err := a.checkOverrides(file, saved.Basis); err != nil {
+	if err := a.checkOverrides(file, saved.Baseline); err != nil {
 		return err
 	}
 	checkClusters := a.preflightCheck(skipPreflight)

@@ -49,7 +49,7 @@ func (a certsCmd) checkCertificates(ctx context.Context) error {
 	checked := session.NewCertificateIssuer(w).CheckReplicas(ctx, observed)
 	out := view.NewCertificateList(w.Topology.Metadata.Name)
 	for _, c := range checked {
-		out.Add(c.Replica.String(), c.Ends, c.Problem)
+		out.Add(c.Replica.String(), c.Expires, c.Problem)
 		out.CAKeyUnchecked = c.CAUnread
 	}
 	urgent := out.AddPendingRenewals(w.Topology, planner.ReachableStates(observed), a.now())

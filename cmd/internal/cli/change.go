@@ -200,7 +200,7 @@ func (a *app) checkPermissionsEarly(ctx context.Context, p preparedPlan) error {
 // promptForApproval prompts before a plan runs: for each excluded region, for each cluster under scale-in protection, and for the plan
 // itself.
 func (a *app) promptForApproval(ctx context.Context, c changeRequest, plan *planner.Plan) error {
-	for _, region := range plan.Without {
+	for _, region := range plan.ExcludedRegions {
 		view.WriteWrappedLines(a.err, a.stderrStyle(), fmt.Sprintf("Region %s will be excluded from the deployment lock. Another "+
 			"quorate process "+
 			"that can reach only %s could change the database in that region at the same time.", region, region))

@@ -70,10 +70,10 @@ func (a dnsCredentialsCmd) showCredentials(c view.DNSCredentialList) error {
 func markSharedTokensDue(states []regions.ClusterState) []regions.ClusterState {
 	out := slices.Clone(states)
 	for i, s := range out {
-		if s.Authority == nil || !s.Authority.OwnAccounts {
+		if s.DNSServer == nil || !s.DNSServer.OwnAccounts {
 			continue
 		}
-		dnsServer := *s.Authority
+		dnsServer := *s.DNSServer
 		dnsServer.Credentials = slices.Clone(dnsServer.Credentials)
 		for j, c := range dnsServer.Credentials {
 			if c.Due == "" && c.Own == "" && !c.Extra {
@@ -81,7 +81,7 @@ func markSharedTokensDue(states []regions.ClusterState) []regions.ClusterState {
 					"token cannot be revoked for one cluster only"
 			}
 		}
-		out[i].Authority = &dnsServer
+		out[i].DNSServer = &dnsServer
 	}
 	return out
 }
@@ -92,7 +92,7 @@ func asDNSCredentials(states []regions.ClusterState, list []tokens.Token, isDryR
 	out := []view.DNSCredential{}
 	for _, t := range list {
 		wasRead := slices.ContainsFunc(states, func(s regions.ClusterState) bool {
-			return s.Cluster == t.Cluster && !slices.Contains(s.NotLooked, regions.UnreadDNSCredentials)
+			return s.Cluster == t.Cluster && !slices.Contains(s.Forbidden, regions.UnreadDNSCredentials)
 		})
 		credential := view.DNSCredential{Cluster: t.Cluster, Watches: t.Target, Action: view.CredentialKept, Expires: t.Expires}
 		switch {

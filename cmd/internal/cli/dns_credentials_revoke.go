@@ -33,7 +33,7 @@ func (a dnsCredentialsCmd) revokeTokens(ctx context.Context, w *session.Clusters
 		for _, s := range planner.ReachableStates(observed) {
 			switch {
 			case s.Cluster == cluster:
-			case s.Authority != nil && s.Authority.Accounts[cluster] != "":
+			case s.DNSServer != nil && s.DNSServer.Accounts[cluster] != "":
 				credentials.Add(cluster, s.Cluster, view.CredentialWouldRevoke, time.Time{})
 			default:
 				credentials.Add(cluster, s.Cluster, view.CredentialMissing, time.Time{})

@@ -200,7 +200,7 @@ func (p *dnsUpdatePlan) toView() view.DNSPlan {
 	doc := view.DNSPlan{Deployment: p.clusters.Topology.Metadata.Name, Unreachable: unreachableReasons(p.observed)}
 	for _, zone := range p.zonePlans() {
 		z := view.DNSZoneChanges{
-			Server: zone.Server, Zone: zone.Zone, Serial: zone.Serial, UnreadNote: zone.Blind,
+			Server: zone.Server, Zone: zone.Zone, Serial: zone.Serial, UnreadNote: zone.Unread,
 			Changes: zone.Changes(), Obstacles: zone.Obstacles, Edited: zone.Edited, Kept: zone.Kept,
 			Ownership: countOwnershipOnlyChanges(zone.Sets),
 		}

@@ -76,8 +76,8 @@ func (s stubEdits) printEdits(a *app, o dnsStubOptions) error {
 		if c.Changes {
 			c.Before, c.After = p.Edit.Before, p.Edit.After
 		}
-		if p.Silent != nil {
-			c.State, c.Why = "unreachable", p.Silent.Error()
+		if p.Unreachable != nil {
+			c.State, c.Why = "unreachable", p.Unreachable.Error()
 		}
 		shown.Clusters = append(shown.Clusters, c)
 	}
@@ -99,7 +99,7 @@ func describeWrittenEdit(p *clusterdns.ConfigMapEdit) string {
 
 // unreachableError names the unreachable clusters. The view has already printed the reasons.
 func (s stubEdits) unreachableError() error {
-	names := s.clustersMatching(func(p stub.ClusterEdit) bool { return p.Silent != nil })
+	names := s.clustersMatching(func(p stub.ClusterEdit) bool { return p.Unreachable != nil })
 	if len(names) == 0 {
 		return nil
 	}

@@ -31,7 +31,7 @@ func TestStubMessagesAndExitCodes(t *testing.T) {
 	cloud := part("g", stub.CloudDNS, stub.Edit{State: stub.Unobservable, Exists: true, After: "x"})
 	cache := part("d", stub.Corefile, stub.Edit{State: stub.Absent, Exists: true, After: "x"})
 	cache.Config.Name = "node-local-dns"
-	unreachable := &clusterdns.ConfigMapEdit{ClusterEdit: stub.ClusterEdit{Cluster: "e", Silent: errors.New("refused")}}
+	unreachable := &clusterdns.ConfigMapEdit{ClusterEdit: stub.ClusterEdit{Cluster: "e", Unreachable: errors.New("refused")}}
 	var output strings.Builder
 	for _, tt := range []struct {
 		name  string

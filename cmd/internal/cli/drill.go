@@ -70,7 +70,7 @@ func (a drillCmd) revertInjectedFailures(ctx context.Context) error {
 	if len(remaining) == 0 {
 		fmt.Fprintln(a.err, w.Topology.Metadata.Name+": no injected failures remain in any cluster")
 	}
-	if slices.ContainsFunc(observed, func(o planner.Observation) bool { return o.State.Record.Database.Unverified != "" }) {
+	if slices.ContainsFunc(observed, func(o planner.Observation) bool { return o.State.Stored.Database.Unverified != "" }) {
 		fmt.Fprintln(a.err, "note: the final health check of the last run is pending. To complete it, run `quorate apply`")
 	}
 	return session.BriefUnreachableError(observed)

@@ -40,7 +40,7 @@ func drillArgUsage() string {
 
 func newDrillSpec(p drillType, loss simulator.Failure, o drillOptions) planner.Drill {
 	d := planner.Drill{
-		What: loss.Title(), Fault: p.fault, Replicas: loss.Replicas, Before: o.observe, Hold: o.duration, After: o.observe,
+		What: loss.Title(), Fault: p.fault, Replicas: loss.Replicas, Before: o.observe, Duration: o.duration, After: o.observe,
 		Unavailable: o.expectUnavailable, RecoveryTime: o.maxRecoveryTime, SkipBackupCheck: o.skipBackupCheck,
 	}
 	if p.fault == "" {

@@ -27,15 +27,15 @@ func (a drillCmd) recordVerdict(
 	case runErr != nil:
 		result.Aborted = runErr.Error()
 	}
-	objectives := drill.Objectives{Recover: o.maxRecoveryTime, Lost: o.maxLostWrites, Lasts: o.duration}
+	objectives := drill.Objectives{Recover: o.maxRecoveryTime, Lost: o.maxLostWrites, Duration: o.duration}
 	if drillTypes()[name].fault == planner.FaultRestart || o.fullRestart {
-		objectives.Lasts = 0
+		objectives.Duration = 0
 	}
 	verdict, reasons := drill.Evaluate(objectives, result.Measurements)
 	record, note := newDrillRecord(name, verdict, o, result), newDrillNote(a.session.CurrentUser(), o, result)
 	sentence := drill.FormatSummary(record, note)
 	a.reports.RecordDrill(report.DrillResult{
-		Summary: sentence, Drill: name, Run: result.Run, Who: note.Who, Lost: o.target, Verdict: verdict, Reasons: reasons,
+		Summary: sentence, Drill: name, Run: result.Run, User: note.User, Lost: o.target, Verdict: verdict, Reasons: reasons,
 		Expected: expected, RecoveryTimeObjective: o.maxRecoveryTime, Times: result.Times, Accounts: result.Accounts,
 		Writes: result.Writes, Failure: describeFailure(p.plan), MaxLostWrites: o.maxLostWrites, NotMeasured: listNotMeasured(o, result),
 	}, p.observed...)
@@ -84,7 +84,7 @@ func newDrillRecord(name string, verdict drill.Verdict, o drillOptions, result s
 	recovered := drill.MeasureRecovery(result.Accounts, result.Times)
 	out := regions.DrillRecord{
 		Run: result.Run, Began: result.Times.Begun.UTC(), Drill: name, Lost: o.target, Verdict: string(verdict),
-		Least: recovered.Least, Most: recovered.Most, Never: recovered.Never, Aim: o.maxRecoveryTime,
+		Least: recovered.Least, Most: recovered.Most, Never: recovered.Never, Objective: o.maxRecoveryTime,
 	}
 	if result.Writes != nil && result.Writes.Unread == "" && result.Writes.Acknowledged > 0 {
 		out.WritesLost = &result.Writes.Lost
@@ -93,10 +93,10 @@ func newDrillRecord(name string, verdict drill.Verdict, o drillOptions, result s
 }
 
 func newDrillNote(user string, o drillOptions, result session.DrillMeasurement) regions.DrillNote {
-	out := regions.DrillNote{Run: result.Run, Who: user, Asked: regions.ProbedDatabaseOnly}
+	out := regions.DrillNote{Run: result.Run, User: user, ProbeScope: regions.ProbedDatabaseOnly}
 	out.Gap, out.Failed = drill.MaxDowntime(result.Accounts, result.Times)
 	if len(o.probes) > 0 {
-		out.Asked = regions.ProbedExtraTargets
+		out.ProbeScope = regions.ProbedExtraTargets
 	}
 	if result.Writes != nil {
 		out.Audited, out.Acknowledged = true, result.Writes.Acknowledged

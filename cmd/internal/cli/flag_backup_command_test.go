@@ -175,7 +175,7 @@ func TestBackupCommandRunsOnlyWhenAllowed(t *testing.T) {
 	_, out, _, _ := s.runQuorate("plan --output json")
 	plan, err := planner.Decode([]byte(out))
 	assert.NilError(t, err)
-	assert.DeepEqual(t, plan.Unasked, []string{"rollout.backupCommand"})
+	assert.DeepEqual(t, plan.SkippedFields, []string{"rollout.backupCommand"})
 	code, _, stderr, _ := s.runQuorate("plan -o DIR/db.plan")
 	assert.Equal(t, code, ExitOK, stderr)
 	const allowed = "QUORATE_RUN_BACKUP_COMMAND=true "

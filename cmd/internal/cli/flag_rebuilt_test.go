@@ -59,7 +59,7 @@ func TestRebuiltFlagAcceptsNewClusterUID(t *testing.T) {
 	assert.Equal(t, output.Steps[0].ID, "rebuilt/par2")
 	assert.DeepEqual(t, output.Steps[0].Payload.Rebuilt, &planner.RebuiltCluster{
 		Cluster: "par2", UID: "uid-of-another",
-		Former: []string{recordedPar2UID},
+		PreviousUIDs: []string{recordedPar2UID},
 	})
 	assert.Assert(t, refusal(run(ExitUnsafe, "plan --rebuilt par1"), "not-rebuilt") != nil)
 	run(ExitInvalid, "plan --rebuilt lyon")

@@ -65,7 +65,7 @@ func TestRootHelp(t *testing.T) {
 func TestApplyHelpListsEveryOverrideFlag(t *testing.T) {
 	basis := planner.Baseline{
 		AllowRemoval: []string{"a"}, ForceManagers: []string{"a"}, Rebuilt: map[string]string{"a": ""},
-		LoseDisk: regions.ReplicaID{Cluster: "a"}, CleanUp: []string{"a"}, DropTombstones: []string{"a"},
+		DiscardVolume: regions.ReplicaID{Cluster: "a"}, CleanUp: []string{"a"}, DropTombstones: []string{"a"},
 	}
 	for _, field := range reflect.ValueOf(&basis).Elem().Fields() {
 		if field.Kind() == reflect.Bool {

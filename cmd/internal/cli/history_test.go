@@ -74,16 +74,16 @@ func startHistoryClusters(t *testing.T) (kubeconfig string) {
 	t.Helper()
 	minutesAgo := func(minutes int) time.Time { return historyTestTime().Add(-time.Duration(minutes) * time.Minute) }
 	dead := regions.RunRecord{
-		ID: "dead", Who: "eve@gone", Started: minutesAgo(90), Told: minutesAgo(80), Steps: 9, Done: 3, Step: "use1/partition/bank-2",
+		ID: "dead", User: "eve@gone", Started: minutesAgo(90), Updated: minutesAgo(80), Steps: 9, Done: 3, Step: "use1/partition/bank-2",
 	}
 	older := dead
-	older.Told, older.Done, older.Step = minutesAgo(85), 1, "use1/apply"
+	older.Updated, older.Done, older.Step = minutesAgo(85), 1, "use1/apply"
 	failed := regions.RunRecord{
-		ID: "failed", Who: terminalControlSequences + "\nroot@here", Started: minutesAgo(60), Told: minutesAgo(50),
+		ID: "failed", User: terminalControlSequences + "\nroot@here", Started: minutesAgo(60), Updated: minutesAgo(50),
 		Ended: minutesAgo(50), Steps: 9,
 		Outcome: regions.OutcomeFailed, Reason: "no\n" + terminalControlSequences,
 	}
-	running := regions.RunRecord{ID: "running", Who: "ana@laptop", Started: minutesAgo(10), Told: minutesAgo(1), Steps: 9, Done: 4}
+	running := regions.RunRecord{ID: "running", User: "ana@laptop", Started: minutesAgo(10), Updated: minutesAgo(1), Steps: 9, Done: 4}
 	return writeKubeconfig(t, map[string]string{
 		"use1": startAPIServer(t, runHistoryAPIServer{
 			emptyAPIServer{"use1", "us-east1", "v1.37.2"},

@@ -88,7 +88,7 @@ func initCommand(a *app) *cobra.Command {
 	flags.StringVar(&f.Name, "name", "", "`name` of the deployment")
 	flags.StringVar(&f.Namespace, "namespace", "", "`namespace` in each cluster (default: the deployment name)")
 	flags.StringVar(&f.Zone, "dns-zone", "", "DNS `zone` for the replicas' names")
-	flags.StringArrayVar(&f.Authorities, "dns-authority", nil, "`host:port` of an existing authoritative DNS server for the zone "+
+	flags.StringArrayVar(&f.DNSServers, "dns-authority", nil, "`host:port` of an existing authoritative DNS server for the zone "+
 		"(repeatable)")
 	flags.StringVar(&f.Registry, "registry", "", "run a DNS server and the eviction webhook in every cluster, with images that you "+
 		"push to this `registry`, such as registry.example.com/team")
@@ -235,7 +235,7 @@ func (a initCmd) generateFromClusters(ctx context.Context, f initOptions, profil
 
 func (a initCmd) noteMissingPermissions(facts []discover.Facts) {
 	for _, f := range facts {
-		if len(f.NotLooked) > 0 || f.Services != nil && f.Services.NotListed {
+		if len(f.Forbidden) > 0 || f.Services != nil && f.Services.NotListed {
 			fmt.Fprintf(a.err, "note: context %s lacks permissions, so the topology may be incomplete. To print the permissions that "+
 				"init needs, run `quorate rbac --mode init --user NAME`\n", f.Context)
 		}

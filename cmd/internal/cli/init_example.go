@@ -29,7 +29,7 @@ func (a initCmd) generateExample(ctx context.Context, f initOptions, profile pro
 	named := f.Name != ""
 	f.Name = cmp.Or(f.Name, "db")
 	f.Zone = cmp.Or(f.Zone, f.Name+".db.internal")
-	if !f.registrySet && len(f.Authorities) == 0 {
+	if !f.registrySet && len(f.DNSServers) == 0 {
 		f.Registry = "registry.example.com"
 	}
 	if err := a.resolveRegistry(ctx, &f); err != nil {

@@ -69,9 +69,9 @@ func (a initCmd) promptForMissingValues(ctx context.Context, c *discover.Choices
 // no in-cluster DNS servers and lists the options instead.
 func (a initCmd) resolveRegistry(ctx context.Context, f *initOptions) error {
 	f.Release = Version
-	noServerNeeded := len(f.Authorities) > 0 || f.Zone == ""
+	noServerNeeded := len(f.DNSServers) > 0 || f.Zone == ""
 	switch {
-	case f.Registry != "" && len(f.Authorities) > 0:
+	case f.Registry != "" && len(f.DNSServers) > 0:
 		return failure.InvalidInput(errors.New("--registry (in-cluster DNS servers) and --dns-authority (your own DNS server) cannot be " +
 			"used " +
 			"together"))

@@ -102,7 +102,7 @@ func (a planCmd) plan(ctx context.Context, o planCommandOptions) error {
 			if in.ExpectsOutage {
 				assumed = append(assumed, "--"+expectUnavailableFlag)
 			}
-			command := a.applySavedPlanHint(o.outFile, append(saved.Basis.OverrideFlags(), assumed...))
+			command := a.applySavedPlanHint(o.outFile, append(saved.Baseline.OverrideFlags(), assumed...))
 			fmt.Fprintf(a.err, "plan saved; to apply it, run: %s\n", command)
 		}
 	}

@@ -24,7 +24,7 @@ type plannerFlags struct {
 // plannerInput converts the flags to planner input, except for --discard-volume, which validatePlanOptions sets.
 func (w plannerFlags) plannerInput() planner.Input {
 	in := w.Input
-	in.ForceManagers, in.Without = sortedUnique(in.ForceManagers), sortedUnique(in.Without)
+	in.ForceManagers, in.ExcludedRegions = sortedUnique(in.ForceManagers), sortedUnique(in.ExcludedRegions)
 	in.AllowRemoval = sortedUnique(in.AllowRemoval)
 	in.CleanUp, in.DropTombstones = sortedUnique(in.CleanUp), sortedUnique(in.DropTombstones)
 	in.Rebuilt = map[string]string{}
@@ -43,17 +43,19 @@ func addPlanFlags(cmd *cobra.Command, a *app) {
 		"`NAME` "+
 		"(repeatable)")
 	addExcludeRegionFlag(cmd, a)
-	flags.BoolVar(&a.planOptions.Again, "reapply", false, "re-apply a change that was rolled back")
+	flags.BoolVar(&a.planOptions.Reapply, "reapply", false, "re-apply a change that was rolled back")
 	flags.BoolVar(&a.planOptions.NewCA, "new-ca", false, "create a new CA if the previous CA is lost and only the database's PVCs remain. "+
 		"Every client then needs a new certificate")
 	flags.StringArrayVar(&a.planOptions.discardVolume, "discard-volume", nil, "discard the data of a `REPLICA` (such as use1/bank-2) "+
 		"whose PVC is "+
 		"Terminating, and restart it with an empty volume. No other change is applied")
-	flags.BoolVar(&a.planOptions.RestartToGrow, "restart-to-expand", false, "restart replicas one at a time to expand volumes that do not "+
-		"support online expansion")
-	flags.BoolVar(&a.planOptions.NewDisks, "new-volumes-only", false, "apply a new storage size or StorageClass only to new PVCs. To "+
-		"migrate "+
-		"existing PVCs after this run, use \"quorate replace --all\"")
+	flags.BoolVar(&a.planOptions.RestartToExpand, "restart-to-expand", false,
+		"restart replicas one at a time to expand volumes that do not "+
+			"support online expansion")
+	flags.BoolVar(&a.planOptions.NewVolumesOnly, "new-volumes-only", false,
+		"apply a new storage size or StorageClass only to new PVCs. To "+
+			"migrate "+
+			"existing PVCs after this run, use \"quorate replace --all\"")
 	flags.StringArrayVar(&a.planOptions.CleanUp, "clean-up", nil, "stop the replicas of the tombstoned `CLUSTER`, retain its volumes, "+
 		"delete its CA key and objects, and drop its tombstone. No other change is applied (repeatable)")
 	flags.StringArrayVar(&a.planOptions.DropTombstones, "drop-tombstone", nil, "forget the tombstoned `CLUSTER` without cleaning it up; "+
@@ -95,8 +97,9 @@ func addGitOpsSuspendedFlag(cmd *cobra.Command, a *app) {
 }
 
 func addExcludeRegionFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().StringArrayVar(&a.planOptions.Without, "exclude-region", nil, "exclude the unreachable `REGION` from the lock quorum; "+
-		"use this if too few regions are reachable to acquire the deployment lock (repeatable)")
+	cmd.Flags().StringArrayVar(&a.planOptions.ExcludedRegions, "exclude-region", nil,
+		"exclude the unreachable `REGION` from the lock quorum; "+
+			"use this if too few regions are reachable to acquire the deployment lock (repeatable)")
 }
 
 // addRebuiltFlag is for commands whose plan may restore replicas or proceed without them. No environment variable or settings file can set
@@ -129,7 +132,7 @@ func (a *app) validatePlanOptions(offline bool) error {
 		return err
 	}
 	replica, err := a.planOptions.parseDiscardVolume(offline)
-	a.session.PlanOptions.LoseDisk = replica
+	a.session.PlanOptions.DiscardVolume = replica
 	return err
 }
 
@@ -156,7 +159,7 @@ func (w plannerFlags) parseDiscardVolume(offline bool) (regions.ReplicaID, error
 		return regions.ReplicaID{}, failure.WithHint(failure.InvalidInput(errors.New("--discard-volume accepts only one replica at a "+
 			"time")),
 			"run the command once for each replica; each run waits until the data is fully replicated")
-	case offline || w.Again || w.NewDisks || w.RestartToGrow || len(w.ForceManagers)+len(w.Without) > 0:
+	case offline || w.Reapply || w.NewVolumesOnly || w.RestartToExpand || len(w.ForceManagers)+len(w.ExcludedRegions) > 0:
 		return regions.ReplicaID{}, failure.InvalidInput(errors.New("--discard-volume cannot be combined with --offline, --reapply, " +
 			"--force-manager, --new-volumes-only, --restart-to-expand or --exclude-region"))
 	}

@@ -30,8 +30,9 @@ func profileApproveCommand(a *app) *cobra.Command {
 		},
 	}
 	addChangeFlags(cmd, &approval)
-	cmd.Flags().StringArrayVar(&a.planOptions.Without, "exclude-region", nil, "exclude the unreachable `REGION` from the lock quorum "+
-		"(repeatable)")
+	cmd.Flags().StringArrayVar(&a.planOptions.ExcludedRegions, "exclude-region", nil,
+		"exclude the unreachable `REGION` from the lock quorum "+
+			"(repeatable)")
 	return cmd
 }
 

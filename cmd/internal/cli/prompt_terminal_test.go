@@ -139,7 +139,7 @@ func TestScaleEditsFileOnlyAfterApproval(t *testing.T) {
 // To exclude a region from the lock quorum, the user must type its name and then approve the plan.
 func TestExcludeRegionRequiresTypedName(t *testing.T) {
 	t.Parallel()
-	plan := &planner.Plan{Without: []string{"eu", "us"}}
+	plan := &planner.Plan{ExcludedRegions: []string{"eu", "us"}}
 	for typed, approved := range map[string]bool{
 		"eu\nus\nyes\n": true,
 		"eu\nyes\n":     false,

@@ -150,7 +150,7 @@ func (r *recoveryRun) withDynamicMembership(file session.TopologyFile) (session.
 
 func (r *recoveryRun) changesMembership() bool {
 	plan := r.prepared.plan
-	return r.membershipEdit.hasChanges() && (plan.Recovery.ReplacesData || len(plan.Leavers) > 0)
+	return r.membershipEdit.hasChanges() && (plan.Recovery.ReplacesData || len(plan.RemovedClusters) > 0)
 }
 
 func (r *recoveryRun) writeMembershipEdit() error {
@@ -199,7 +199,7 @@ func (r *recoveryRun) reportResult(ctx context.Context) {
 		lines = append(lines, "Keep "+recovery.Controller+" suspended until it has fetched a commit with the output of `quorate render` "+
 			"for the resulting deployment. See \"Under Argo CD or Flux\" in docs/guides/disaster-recovery.md.")
 	}
-	if len(r.prepared.plan.Leavers) > 0 {
+	if len(r.prepared.plan.RemovedClusters) > 0 {
 		lines = append(lines, next+" the lost clusters in "+r.prepared.clusters.File+", and run `quorate apply`.")
 	}
 	if len(recovery.Stopped) > 0 {

@@ -156,7 +156,7 @@ func (a rehearseCmd) rehearse(ctx context.Context, o rehearseOptions, planFile s
 	if ctx.Err() != nil { // the state of an interrupted simulation is meaningless
 		return simulationAbortedError(ctx)
 	}
-	printer.End(trace, err)
+	printer.Finish(trace, err)
 	return errors.Join(err, invariantViolationError(sim))
 }
 

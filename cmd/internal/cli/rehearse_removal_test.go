@@ -44,12 +44,12 @@ func TestRehearseSavedClusterRemoval(t *testing.T) {
 			assert.NilError(t, installInitialState(t.Context(), sim, before, "before"))
 			if test.lost {
 				simulator.LoseClusters(t.Context(), sim, []string{"nic1"})
-				wanted.Without = []string{"nice"}
+				wanted.ExcludedRegions = []string{"nice"}
 			}
 			wanted.AllowRemoval = []string{"nic1"}
 			in := sim.Observe(wanted)
 			plan := planner.Build(in)
-			assert.Assert(t, len(plan.Leavers) == 1 && len(plan.Refusals) == 0, "%+v", plan.Refusals)
+			assert.Assert(t, len(plan.RemovedClusters) == 1 && len(plan.Refusals) == 0, "%+v", plan.Refusals)
 			saved, err := planner.EncodeSaved(planner.Save(plan, in))
 			assert.NilError(t, err)
 

@@ -32,7 +32,7 @@ type rehearsalScenario struct {
 // newSimulation returns a new simulator in the initial state, with the planner input and the plan to run.
 func (s rehearsalScenario) newSimulation(ctx context.Context) (*simulator.Simulator, planner.Input, *planner.Plan, error) {
 	sim := simulator.New(s.desired.Topology, simulator.Assumptions{
-		Start: simulationStartTime(), Restart: s.restartTime, UIDs: s.clusterUIDs, GrowsAtMount: s.desired.RestartToGrow,
+		Start: simulationStartTime(), Restart: s.restartTime, UIDs: s.clusterUIDs, ExpandsAtMount: s.desired.RestartToExpand,
 	})
 	if s.initial != nil {
 		if err := installInitialState(ctx, sim, *s.initial, s.initialFile); err != nil {
@@ -45,7 +45,7 @@ func (s rehearsalScenario) newSimulation(ctx context.Context) (*simulator.Simula
 		return sim, in, plan, nil
 	}
 	if s.replace != (regions.ReplicaID{}) {
-		sim.LoseDisk(ctx, s.replace)
+		sim.LoseVolume(ctx, s.replace)
 		in, plan := sim.Replace(s.desired, s.replace)
 		return sim, in, clearSimulatedClusterInfo(plan), nil
 	}
@@ -121,7 +121,7 @@ func (a rehearseCmd) loadScenario(ctx context.Context, o rehearseOptions, planFi
 	if err != nil {
 		return s, err
 	}
-	for _, region := range a.planOptions.Without {
+	for _, region := range a.planOptions.ExcludedRegions {
 		clusters := planner.ClustersInRegions(s.topologyWithAllReplicas(), []string{region})
 		if len(clusters) == 0 {
 			return s, failure.InvalidInput(fmt.Errorf("--exclude-region %s: no such region in the topology", region))
@@ -178,7 +178,7 @@ func (a rehearseCmd) startFromSavedPlan(s *rehearsalScenario, d *session.Deploym
 			"Select the "+
 			"matching topology file with -f", file, saved.Deployment, name))
 	}
-	if err := a.checkOverrides(file, saved.Basis); err != nil {
+	if err := a.checkOverrides(file, saved.Baseline); err != nil {
 		return err
 	}
 	if drift := saved.OfflineDrift(s.desired); len(drift) > 0 {
@@ -192,9 +192,9 @@ func (a rehearseCmd) startFromSavedPlan(s *rehearsalScenario, d *session.Deploym
 	if before, installed := simulator.InputBeforePlan(saved, all); installed {
 		s.initial = &before
 	}
-	s.desired.Without = saved.Without // for re-runs after an injected failure
+	s.desired.ExcludedRegions = saved.ExcludedRegions // for re-runs after an injected failure
 	// The simulator has no rebuilt or tombstoned clusters, and no terminating PVCs.
-	s.desired.Rebuilt, s.desired.CleanUp, s.desired.DropTombstones, s.desired.LoseDisk = nil, nil, nil, regions.ReplicaID{}
+	s.desired.Rebuilt, s.desired.CleanUp, s.desired.DropTombstones, s.desired.DiscardVolume = nil, nil, nil, regions.ReplicaID{}
 	s.saved, s.initialFile, s.clusterUIDs = saved.Plan, file, simulator.ClusterUIDs(saved)
 	noteMissingDNSServer(s.saved, s.desired.Topology)
 	return nil
@@ -203,7 +203,7 @@ func (a rehearseCmd) startFromSavedPlan(s *rehearsalScenario, d *session.Deploym
 // withRemovedClusters returns the deployment together with the clusters that a saved plan removes, and notes that assumption in the plan.
 func (a rehearseCmd) withRemovedClusters(d *session.Deployment, saved *planner.SavedPlan) (planner.Input, error) {
 	in := d.OfflinePlanInput()
-	if len(saved.Leavers) == 0 {
+	if len(saved.RemovedClusters) == 0 {
 		return in, nil
 	}
 	in.Topology = simulator.WithRemovedClusters(saved, d.Topology)

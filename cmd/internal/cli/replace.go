@@ -63,7 +63,7 @@ func (a replaceCmd) planReplaceAll(ctx context.Context) (preparedPlan, error) {
 	if err != nil {
 		return preparedPlan{}, err
 	}
-	w.IsMaintenance, w.PartialInput.NewDisks = true, true
+	w.IsMaintenance, w.PartialInput.NewVolumesOnly = true, true
 	return preparePlan(ctx, w, observed, planner.BuildReplaceAll), nil
 }
 
@@ -96,7 +96,7 @@ func (a replaceCmd) replaceReplica(ctx context.Context, args []string, declaredL
 
 // addKeepPVCNamesFlag is for commands that may retain PVCs.
 func addKeepPVCNamesFlag(cmd *cobra.Command, a *app) {
-	cmd.Flags().BoolVar(&a.planOptions.LeaveClaims, "keep-pvc-names", false, "keep the original name of a removed replica's PVC if "+
+	cmd.Flags().BoolVar(&a.planOptions.KeepPVCNames, "keep-pvc-names", false, "keep the original name of a removed replica's PVC if "+
 		"quorate "+
 		"cannot move its PV to a new PVC named kept-* (for example, because RBAC or a quota prevents it)")
 }

@@ -52,7 +52,7 @@ func (a restartCmd) restartReplicas(ctx context.Context, args []string, abandonP
 		if err != nil {
 			return preparedPlan{}, err
 		}
-		request.Instead = abandonPrevious
+		request.AbandonsPrevious = abandonPrevious
 		w, observed, err := a.session.LoadAndObserve(ctx, false, session.EnableVoterQuery, session.EnableCertMountChecks)
 		if err != nil {
 			return preparedPlan{}, err

@@ -84,7 +84,7 @@ func (a *app) buildRollbackPlan(ctx context.Context, w *session.Clusters, observ
 	for _, cluster := range w.SkippedClusters {
 		plan.Notes = append(plan.Notes, "the rollback skips cluster "+cluster+", because that cluster is no longer in the topology file")
 	}
-	for _, l := range plan.Leavers {
+	for _, l := range plan.RemovedClusters {
 		plan.Notes = append(plan.Notes, "cluster "+l.Name+" was added after the run that you are rolling back to. Remove "+l.Name+
 			" from the topology file too")
 	}
@@ -103,12 +103,12 @@ func (a *app) confirmUnverifiedRun(ctx context.Context, target regions.RollbackT
 	run := texts.SafeValue(target.To.ID)
 	if approved || !a.inTerminal {
 		return failure.WithHint(failure.UnsafePlan(fmt.Errorf("cannot verify that the recorded run %s is authentic: %s", run,
-			target.Doubt)),
+			target.Unconfirmed)),
 			"review the run's topology with `quorate history "+run+" --topology`. If the topology is correct, run `quorate rollback "+
 				"--to "+run+"` in a terminal, without --auto-approve")
 	}
 	fmt.Fprintf(a.err, "Cannot verify run %s (started %s by %s): %s. Review its topology with `quorate history %s --topology`.\n", run,
-		target.To.Started.UTC().Format(time.RFC3339), texts.SafeValue(target.To.Who), target.Doubt, run)
+		target.To.Started.UTC().Format(time.RFC3339), texts.SafeValue(target.To.User), target.Unconfirmed, run)
 	err := a.confirmAnswer(ctx, "To roll back to this run anyway, type its ID: ", target.To.ID)
 	if errors.Is(err, errNotApproved) {
 		return failure.WithHint(err, "to roll back to another run, pass its ID from `quorate history` to --to")

@@ -87,7 +87,7 @@ func (c *supportBundleCmd) prepareBundle(ctx context.Context) (*bundle.Bundle, e
 		b.Kubernetes[o.Cluster] = o.State.ServerVersion
 		for _, source := range w.LogSources(o.Cluster) {
 			b.Clusters = append(b.Clusters, bundle.Cluster{
-				Source: source, Desired: w.Desired[o.Cluster], Owned: o.State.Record.Inventory, ReadObject: w.ByName[o.Cluster].ReadObject,
+				Source: source, Desired: w.Desired[o.Cluster], Owned: o.State.Stored.Inventory, ReadObject: w.ByName[o.Cluster].ReadObject,
 				LoadBalancers: w.Topology.MayHaveLoadBalancers(),
 			})
 		}

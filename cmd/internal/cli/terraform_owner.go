@@ -120,7 +120,7 @@ func (a terraformCmd) claimDeployment(ctx context.Context, guards terraformGuard
 		return err
 	}
 	if votes := w.Ownership(observed); !votes.IsInstalled() || !slices.ContainsFunc(votes.States, func(s regions.ClusterState) bool {
-		return s.Record.Exists && ownership.RecordedID(s.Record) != guards.owner
+		return s.Stored.Exists && ownership.RecordedID(s.Stored) != guards.owner
 	}) {
 		fmt.Fprintf(a.err, "deployment %s has no other owner\n", w.Topology.Metadata.Name)
 		return nil

@@ -144,11 +144,11 @@ func (a volumesCmd) completeRetainedPVCs(cmd *cobra.Command, given []string, pre
 	for _, state := range planner.ReachableStates(observed) {
 		for _, pvc := range regions.UnusedVolumes(state) {
 			name := pvc.Name()
-			if prefix != "" && strings.HasPrefix(pvc.Claim, prefix) {
-				name = pvc.Claim
+			if prefix != "" && strings.HasPrefix(pvc.PVC, prefix) {
+				name = pvc.PVC
 			}
-			alreadyGiven := slices.Contains(given, pvc.Name()) || slices.Contains(given, pvc.Claim)
-			valid := len(validation.IsDNS1123Subdomain(pvc.Claim)) == 0 // recorded names are untrusted
+			alreadyGiven := slices.Contains(given, pvc.Name()) || slices.Contains(given, pvc.PVC)
+			valid := len(validation.IsDNS1123Subdomain(pvc.PVC)) == 0 // recorded names are untrusted
 			if valid && !alreadyGiven && strings.HasPrefix(name, prefix) {
 				out = append(out, cobra.CompletionWithDesc(name, "retained from "+texts.SafeValue(pvc.Replica.String())))
 			}

@@ -25,7 +25,7 @@ type ConfigMapEdit struct {
 	cacheEdit *ConfigMapEdit // set if NodeLocal DNSCache needs its own entry
 }
 
-// PlanEdits reads each cluster's DNS configuration and plans the edits. An unreachable cluster's edit has Silent set. A cluster gets a
+// PlanEdits reads each cluster's DNS configuration and plans the edits. An unreachable cluster's edit has Unreachable set. A cluster gets a
 // second edit if NodeLocal DNSCache does not forward all names to CoreDNS.
 func PlanEdits(ctx context.Context, clusters map[string]*kube.Cluster, opts StubOptions, entries map[string]stub.Entry) []*ConfigMapEdit {
 	var parts, out []*ConfigMapEdit
@@ -34,7 +34,7 @@ func PlanEdits(ctx context.Context, clusters map[string]*kube.Cluster, opts Stub
 		cluster := clusters[name]
 		part := &ConfigMapEdit{ClusterEdit: stub.ClusterEdit{Cluster: name}, cluster: cluster}
 		parts = append(parts, part)
-		group.Go(func() { part.Silent = part.planEdit(ctx, cluster, opts, entries[name]) })
+		group.Go(func() { part.Unreachable = part.planEdit(ctx, cluster, opts, entries[name]) })
 	}
 	group.Wait()
 	for _, part := range parts {

@@ -160,7 +160,7 @@ func (r *Report) addDiskUsage(h ClusterObservation, pod regions.PodState, host s
 	}
 	node := h.Nodes[pod.Node]
 	for _, pvc := range slices.Sorted(maps.Keys(node.PVCs)) {
-		known := slices.ContainsFunc(h.State.Claims, func(c regions.PVCState) bool { return c.Name == pvc })
+		known := slices.ContainsFunc(h.State.PVCs, func(c regions.PVCState) bool { return c.Name == pvc })
 		if known && strings.HasSuffix(pvc, "-"+pod.ID.Pod()) {
 			add(pvc, node.PVCs[pvc])
 		}

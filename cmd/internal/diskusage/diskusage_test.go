@@ -37,7 +37,7 @@ spec:
 	for _, cluster := range []string{"use1", "usw1", "euw1"} {
 		observations = append(observations, ClusterObservation{State: regions.ClusterState{
 			Cluster: cluster, Pods: []regions.PodState{{ID: replicaInCluster(cluster), Phase: "Running", Node: "n"}},
-			Claims: []regions.PVCState{{Name: "data-store-0"}, {Name: "data-store-10"}},
+			PVCs: []regions.PVCState{{Name: "data-store-0"}, {Name: "data-store-10"}},
 		}})
 	}
 	return topology, p.Hooks, observations

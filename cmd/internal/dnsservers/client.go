@@ -130,8 +130,8 @@ func (a Client) queryServer(ctx context.Context, server, name string) (query.Ans
 	return a.client.LookupAddresses(ctx, server, name)
 }
 
-// Answers checks that every ready DNS server pod in the cluster serves the DNS zone and has synced with all clusters.
-func (a Client) Answers(ctx context.Context, cluster string) error {
+// CheckServers checks that every ready DNS server pod in the cluster serves the DNS zone and has synced with all clusters.
+func (a Client) CheckServers(ctx context.Context, cluster string) error {
 	if a.inCluster == nil {
 		return errors.New("the topology has no in-cluster DNS server")
 	}

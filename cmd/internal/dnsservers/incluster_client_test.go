@@ -251,7 +251,7 @@ func TestInClusterServerSyncCheck(t *testing.T) {
 	} {
 		p := newFakeDNSPods(t)
 		c.change(p)
-		err := p.newClient(time.Now).Answers(t.Context(), "eu1")
+		err := p.newClient(time.Now).CheckServers(t.Context(), "eu1")
 		if (err == nil) != c.synced {
 			t.Errorf("%s: %v", c.name, err)
 		}
@@ -260,7 +260,7 @@ func TestInClusterServerSyncCheck(t *testing.T) {
 		}
 	}
 	golden.Assert(t, output.String(), "errors-answers-inside.golden")
-	if err := (Client{}).Answers(t.Context(), "eu1"); err == nil {
+	if err := (Client{}).CheckServers(t.Context(), "eu1"); err == nil {
 		t.Error("a nonexistent DNS server responds")
 	}
 }

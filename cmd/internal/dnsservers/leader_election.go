@@ -39,8 +39,8 @@ func (h leaderElector) Elect(ctx context.Context, lead func(context.Context), on
 	return h.zone.Clusters[h.name].Elect(ctx, h.zone.namespaceIn(h.name), lease, h.holder, lead, onLeader)
 }
 
-// Answers reports whether the cluster is reachable and is the recorded one.
-func (h leaderElector) Answers(ctx context.Context) bool {
+// IsReachable reports whether the cluster is reachable and is the recorded one.
+func (h leaderElector) IsReachable(ctx context.Context) bool {
 	cluster, _, err := h.connect()
 	if err != nil {
 		return false

@@ -26,8 +26,8 @@ type RecordSource struct {
 
 var _ sync.Source = (*RecordSource)(nil)
 
-// Wanted returns the desired records. A cluster that is unreachable or whose watch is failing counts as unread.
-func (f *RecordSource) Wanted(unreachable []string) (dns.DesiredZone, <-chan struct{}, error) {
+// DesiredRecords returns the desired records. A cluster that is unreachable or whose watch is failing counts as unread.
+func (f *RecordSource) DesiredRecords(unreachable []string) (dns.DesiredZone, <-chan struct{}, error) {
 	if known, err := f.SeedsKnown(); err != nil {
 		return dns.DesiredZone{}, known, err
 	}
@@ -52,8 +52,8 @@ func (f *RecordSource) Wanted(unreachable []string) (dns.DesiredZone, <-chan str
 // apiServerTimeout is how long an API server may take to respond before its cluster counts as unreachable.
 const apiServerTimeout = 3 * time.Second
 
-// Silent checks each watched cluster, and returns those that are unreachable or whose watch is stale.
-func (f *RecordSource) Silent(ctx context.Context) []string {
+// UnreachableClusters checks each watched cluster, and returns those that are unreachable or whose watch is stale.
+func (f *RecordSource) UnreachableClusters(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, apiServerTimeout)
 	defer cancel()
 	return f.Server.FindStaleClusters(ctx)

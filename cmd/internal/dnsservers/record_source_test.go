@@ -17,7 +17,7 @@ func TestRecordsOfRemovedUnreachableClusterAreDeleted(t *testing.T) {
 	topology := &regions.Topology{Metadata: regions.Metadata{Name: "bank"}, Spec: regions.Spec{
 		DNS: regions.DNS{Zone: "bank.db.example.com"},
 		Regions: []regions.Region{{Name: "us", Clusters: []regions.Cluster{
-			{Name: "use1", Namespace: "bank", Replicas: 1}, {Name: "usw1", Namespace: "bank", Leaves: true},
+			{Name: "use1", Namespace: "bank", Replicas: 1}, {Name: "usw1", Namespace: "bank", IsBeingRemoved: true},
 		}}},
 	}}
 	server, err := serve.New(t.Context(), serve.Config{Topology: topology, Now: time.Now, Sources: []serve.Source{
@@ -32,11 +32,11 @@ func TestRecordsOfRemovedUnreachableClusterAreDeleted(t *testing.T) {
 	assert.NilError(t, err)
 	defer func() { assert.NilError(t, stop()) }()
 
-	wanted, _, err := f.Wanted(nil)
+	wanted, _, err := f.DesiredRecords(nil)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, wanted.Unread, []string{"usw1"})
 	f.RemovedClusters, f.Retired = []string{"usw1"}, []regions.ReplicaID{{Cluster: "usw1", Pool: "bank"}}
-	wanted, _, err = f.Wanted(nil)
+	wanted, _, err = f.DesiredRecords(nil)
 	assert.NilError(t, err)
 	assert.Equal(t, len(wanted.Unread), 0)
 	assert.DeepEqual(t, wanted.Leaving, f.RemovedClusters)

@@ -31,7 +31,7 @@ func (z DeploymentDNS) replicaVantagePoint(o planner.Observation) matrix.Vantage
 	isAddressQuery := func(q matrix.Question) bool { return q.Kind == matrix.KindAddress } // the tools in images only resolve addresses
 	v := matrix.VantagePoint{
 		Kind: matrix.FromReplica, Label: "pod in " + o.Cluster, Parallel: maxConcurrentPodQueries,
-		Asks: isAddressQuery,
+		Applies: isAddressQuery,
 	}
 	if z.Topology.InClusterDNSServer() != nil {
 		v.Viewer = o.Cluster
@@ -40,14 +40,14 @@ func (z DeploymentDNS) replicaVantagePoint(o planner.Observation) matrix.Vantage
 		if pod.IsUp() {
 			v.Label += " (" + pod.ID.Pod() + ")"
 			lookup := z.replicaLookupFunc(pod.ID)
-			v.Ask = func(ctx context.Context, q matrix.Question) ([]string, error) {
+			v.Query = func(ctx context.Context, q matrix.Question) ([]string, error) {
 				got, err := lookup(ctx, q)
 				return q.AddFilteredAddresses(pod.IPs, got), err
 			}
 			return v
 		}
 	}
-	v.Ask = func(context.Context, matrix.Question) ([]string, error) {
+	v.Query = func(context.Context, matrix.Question) ([]string, error) {
 		return nil, fmt.Errorf("%w: the cluster has no ready replica to run DNS lookups from", matrix.ErrQueryFailed)
 	}
 	return v

@@ -92,7 +92,7 @@ func (z DeploymentDNS) openPublisher(env func(string) string, path string, p reg
 		warnings = append(warnings, more...)
 	}
 	opened, err := rfc2136.Open(rfc2136.Config{
-		Server: p.Server, Key: key, Transfer: transfer, Blind: p.Transfer == "query", Attempts: tries, Now: z.Now, Log: z.Log,
+		Server: p.Server, Key: key, Transfer: transfer, QueriesOnly: p.Transfer == "query", Attempts: tries, Now: z.Now, Log: z.Log,
 	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", path, err)

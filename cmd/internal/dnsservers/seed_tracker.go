@@ -27,7 +27,7 @@ func CheckSeedsKnown(observed []planner.Observation, missing error) error {
 		return nil
 	}
 	for _, o := range observed {
-		if len(o.State.Record.Database.Slots) > 0 {
+		if len(o.State.Stored.Database.Slots) > 0 {
 			return nil
 		}
 	}
@@ -117,7 +117,7 @@ func (r *SeedTracker) readAllStateConfigMaps(ctx context.Context) (observed []pl
 		}
 		last, _ := r.lastState.Load(c.Name)
 		if record, ok := last.(regions.StateConfigMap); ok {
-			observed = append(observed, planner.Observation{Cluster: c.Name, State: regions.ClusterState{Cluster: c.Name, Record: record}})
+			observed = append(observed, planner.Observation{Cluster: c.Name, State: regions.ClusterState{Cluster: c.Name, Stored: record}})
 		}
 	}
 	if len(unread) > 0 {

@@ -20,7 +20,7 @@ import (
 // A new cluster without a state ConfigMap is not enough to determine the seed targets.
 func TestCheckSeedsKnown(t *testing.T) {
 	recorded := planner.Observation{Cluster: "use1"}
-	recorded.State.Record.Database.Slots = []regions.ReplicaID{{Cluster: "use1", Pool: "bank"}}
+	recorded.State.Stored.Database.Slots = []regions.ReplicaID{{Cluster: "use1", Pool: "bank"}}
 	fresh := planner.Observation{Cluster: "euw1"}
 	unreachable := errors.New("use1 is unreachable")
 	tests := map[string]struct {
@@ -117,7 +117,7 @@ func TestStateOfUnreachableClusterIsKept(t *testing.T) {
 	record.Database.Slots = []regions.ReplicaID{{Cluster: "use1", Pool: "bank"}}
 	seeds.lastState.Store("use1", record)
 	observed, missing := seeds.readAllStateConfigMaps(t.Context())
-	if len(observed) != 1 || len(observed[0].State.Record.Database.Slots) != 1 || missing == nil {
+	if len(observed) != 1 || len(observed[0].State.Stored.Database.Slots) != 1 || missing == nil {
 		t.Errorf("cluster that was read and is now unreachable: %+v, missing %v", observed, missing)
 	}
 }

@@ -27,7 +27,7 @@ const (
 func (z DeploymentDNS) VantagePoints(observed []planner.Observation, resolvers []string, fromClusters bool) []matrix.VantagePoint {
 	var out []matrix.VantagePoint
 	reverse := map[string][]string{}
-	servers := slices.Clone(z.Topology.Spec.DNS.Authorities)
+	servers := slices.Clone(z.Topology.Spec.DNS.Servers)
 	for _, p := range z.Topology.RFC2136Publishers() {
 		if !slices.Contains(servers, p.Server) {
 			servers = append(servers, p.Server)
@@ -43,7 +43,8 @@ func (z DeploymentDNS) VantagePoints(observed []planner.Observation, resolvers [
 		}
 		lookup := serverQueryFunc(query.Client{}, server, validate)
 		out = append(out, matrix.VantagePoint{
-			Kind: matrix.FromAuthority, Label: "DNS server " + server, Parallel: maxConcurrentServerQueries, Ask: lookup, Asks: servesZone,
+			Kind: matrix.FromDNSServer, Label: "DNS server " + server, Parallel: maxConcurrentServerQueries, Query: lookup,
+			Applies: servesZone,
 		})
 	}
 	if z.Topology.InClusterDNSServer() != nil {
@@ -55,8 +56,8 @@ func (z DeploymentDNS) VantagePoints(observed []planner.Observation, resolvers [
 			}
 			servesZone := func(q matrix.Question) bool { return q.Zone == "" }
 			out = append(out, matrix.VantagePoint{
-				Kind: matrix.FromAuthority, Label: "DNS server in " + o.Cluster, Parallel: maxConcurrentPodQueries, Asks: servesZone,
-				Viewer: o.Cluster, Ask: inClusterQueryFunc(inCluster, o.Cluster),
+				Kind: matrix.FromDNSServer, Label: "DNS server in " + o.Cluster, Parallel: maxConcurrentPodQueries, Applies: servesZone,
+				Viewer: o.Cluster, Query: inClusterQueryFunc(inCluster, o.Cluster),
 			})
 		}
 	}
@@ -66,7 +67,7 @@ func (z DeploymentDNS) VantagePoints(observed []planner.Observation, resolvers [
 		}
 		out = append(out, matrix.VantagePoint{
 			Kind: matrix.FromResolver, Label: "resolver " + server, Parallel: maxConcurrentServerQueries,
-			Ask: serverQueryFunc(query.Client{Recursive: true}, server, checkResolverRcode),
+			Query: serverQueryFunc(query.Client{Recursive: true}, server, checkResolverRcode),
 		})
 	}
 	if !fromClusters {

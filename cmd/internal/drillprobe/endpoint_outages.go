@@ -53,7 +53,7 @@ func summariseAttempts(report drill.ProbeReport, all []attempt, from, to time.Ti
 			report.Outages = appendOutage(report.Outages, o)
 			all = startedAfter(all, unserved[len(unserved)-1].started)
 		case i > 0:
-			report.Unseen = max(report.Unseen, current.ended.Sub(previous.ended)+usual.ended.Sub(usual.sent))
+			report.Resolution = max(report.Resolution, current.ended.Sub(previous.ended)+usual.ended.Sub(usual.sent))
 		}
 		previous, all = current, startedAfter(all, current.started)
 	}
@@ -68,12 +68,12 @@ func addPauses(report *drill.ProbeReport, all []attempt, from, to time.Time) {
 	last := from
 	for _, a := range all {
 		if pause := a.started.Sub(last); pause > maxPause {
-			report.Blind, report.Unseen = report.Blind+pause, max(report.Unseen, pause)
+			report.Skipped, report.Resolution = report.Skipped+pause, max(report.Resolution, pause)
 		}
 		last = a.started
 	}
 	if pause := to.Sub(last); pause > maxPause || len(all) == 0 {
-		report.Blind, report.Unseen, report.Stopped = report.Blind+pause, max(report.Unseen, pause), last
+		report.Skipped, report.Resolution, report.Stopped = report.Skipped+pause, max(report.Resolution, pause), last
 	}
 }
 

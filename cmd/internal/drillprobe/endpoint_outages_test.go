@@ -62,13 +62,13 @@ func TestOutageEndsAreKnownToASecond(t *testing.T) {
 		assert.Assert(t, !o.After.After(at(s.from)) && !o.Failed.Before(at(s.from)), "%+v", o)
 		assert.Assert(t, !o.Failing.After(at(firstAnswer)) && !o.Before.Before(at(s.to)), "%+v", o)
 		assert.Assert(t, o.Failed.Sub(o.After) < time.Second && o.Before.Sub(o.Failing) < time.Second, "%+v", o)
-		assert.Assert(t, report.Unseen < time.Second && report.Blind == 0 && report.Stopped.IsZero(), "%+v", report)
+		assert.Assert(t, report.Resolution < time.Second && report.Skipped == 0 && report.Stopped.IsZero(), "%+v", report)
 	})
 }
 
 func TestMissingAttemptsAreNeitherDowntimeNorUptime(t *testing.T) {
 	t.Parallel()
-	up, times := service{from: 100, to: 100}, drill.Timeline{Begun: at(0), Struck: at(10), Ended: at(40), Whole: at(50)}
+	up, times := service{from: 100, to: 100}, drill.Timeline{Begun: at(0), Struck: at(10), Reverted: at(40), AllRecovered: at(50)}
 	for name, c := range map[string]struct {
 		attempts []attempt
 		outages  int

@@ -62,7 +62,7 @@ func TestEndpointProbeReplacesAHungCommand(t *testing.T) {
 					return working(ctx, in, out, errOut)
 				},
 			}, time.Minute)
-			assert.Assert(t, starts == 2 && report.Blind >= 15*time.Second && report.Stopped.IsZero(), "%+v", report)
+			assert.Assert(t, starts == 2 && report.Skipped >= 15*time.Second && report.Stopped.IsZero(), "%+v", report)
 			assert.Equal(t, len(report.Outages), outages)
 		})
 	}

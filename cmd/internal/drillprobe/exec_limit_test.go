@@ -125,12 +125,12 @@ func TestHungProbesDoNotAccumulateInReplica(t *testing.T) {
 		assert.NilError(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), 49*time.Second)
 		defer cancel()
-		prober := &drill.Prober{Interval: probes[0].Interval, Timeout: probes[0].Timeout, Ask: probes[0].Check}
+		prober := &drill.Prober{Interval: probes[0].Interval, Timeout: probes[0].Timeout, Probe: probes[0].Check}
 		prober.Run(ctx)
 		assert.Equal(t, replica.peak, 4)
 		assert.Equal(t, len(prober.Samples()), 25)
 		for _, s := range prober.Samples() {
-			assert.Check(t, s.Succeeded() == s.Sent.After(recovery) && s.Blind == (s.Number >= 4 && s.Sent.Before(recovery)), "%+v", s)
+			assert.Check(t, s.Succeeded() == s.Sent.After(recovery) && s.IsSkipped == (s.Number >= 4 && s.Sent.Before(recovery)), "%+v", s)
 		}
 	})
 }
@@ -153,7 +153,7 @@ func TestProbesHonourOnlyALongerDeclaredTimeout(t *testing.T) {
 			assert.Equal(t, probe.Timeout, want)
 			ctx, cancel := context.WithTimeout(t.Context(), 49*time.Second)
 			defer cancel()
-			prober := &drill.Prober{Interval: probe.Interval, Timeout: probe.Timeout, Ask: probe.Check}
+			prober := &drill.Prober{Interval: probe.Interval, Timeout: probe.Timeout, Probe: probe.Check}
 			prober.Run(ctx)
 			replica.waitForProcesses()
 			assert.Equal(t, prober.Samples()[0].Succeeded(), want > probeTimeout)

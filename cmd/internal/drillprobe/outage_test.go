@@ -33,7 +33,7 @@ func (r *httpServerOutage) injectAndProbe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p := &drill.Prober{Interval: probe.Interval, Timeout: probe.Timeout, Ask: probe.Check}
+	p := &drill.Prober{Interval: probe.Interval, Timeout: probe.Timeout, Probe: probe.Check}
 	ctx, cancel := context.WithCancel(ctx)
 	var probing sync.WaitGroup
 	probing.Go(func() { p.Run(ctx) })

@@ -189,7 +189,7 @@ func (d *testDeployment) expectPlanQueriesVoters(args ...string) {
 	d.t.Helper()
 	var line struct{ Plan planner.Plan }
 	d.runForJSON(&line, 0, append(args, "--dry-run")...)
-	if len(line.Plan.Promise.Replication) == 0 {
+	if len(line.Plan.Goal.Replication) == 0 {
 		d.t.Errorf("quorate %s did not query the database for its voters", strings.Join(args, " "))
 	}
 }

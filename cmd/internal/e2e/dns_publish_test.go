@@ -46,7 +46,7 @@ func (n *bindDeployment) checkDNSVerify() {
 	n.t.Helper()
 	report := n.runDNSVerify(0)
 	for _, column := range append([]string{"regions", "seeds"}, clusterNames...) {
-		if len(report.Rows) != 1 || report.Rows[0].Kind != matrix.FromAuthority || report.Rows[0].Cells[column].Asked == 0 {
+		if len(report.Rows) != 1 || report.Rows[0].Kind != matrix.FromDNSServer || report.Rows[0].Cells[column].Queried == 0 {
 			n.t.Errorf("expected only BIND to be queried for the records of %s: %+v", column, report.Rows)
 		}
 	}

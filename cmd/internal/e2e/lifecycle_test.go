@@ -78,7 +78,7 @@ func (d *testDeployment) checkUpgrade() {
 		if !step.Disruptive() {
 			continue
 		}
-		if e := step.Exposure; e.LargestTolerated() != tolerated {
+		if e := step.FaultTolerance; e.LargestTolerated() != tolerated {
 			d.t.Errorf("%s: %v, want exactly the loss of a %s tolerated", step.ID, e, tolerated)
 		}
 	}

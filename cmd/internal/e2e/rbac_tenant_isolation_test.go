@@ -141,7 +141,7 @@ func TestTenantCannotAffectOtherClusters(t *testing.T) {
 	text, err := os.ReadFile(d.topologyPath())
 	assert.NilError(t, err)
 	forged := regions.RunRecord{
-		ID: "forged", Who: "nobody", Started: time.Now(), Topology: "", Sets: "sha256:0", Outcome: regions.OutcomeDone,
+		ID: "forged", User: "nobody", Started: time.Now(), Topology: "", StatefulSetsDigest: "sha256:0", Outcome: regions.OutcomeDone,
 	}
 	forgeState := func(epoch int, voters ...string) {
 		t.Helper()
@@ -161,7 +161,7 @@ func TestTenantCannotAffectOtherClusters(t *testing.T) {
 			stateConfigMap.Data["inventory.json"] = marshalJSON(t, []regions.ObjectRef{{
 				APIVersion: "v1", Kind: "Service", Namespace: other.settings.Name, Name: unrelated.Name,
 			}})
-		}, regions.Term{Epoch: epoch, Electorate: regions.LockQuorum{Epoch: epoch, Version: 1, Voters: voters}})
+		}, regions.Term{Epoch: epoch, Quorum: regions.LockQuorum{Epoch: epoch, Version: 1, Voters: voters}})
 	}
 	forgeState(math.MaxInt, "use1")
 	d.expectExit(12, "rollback", "--auto-approve", "--to", forged.ID)

@@ -250,7 +250,7 @@ func (s expansionScenario) checkExpansion() {
 	run.Wait()
 	status := s.readStatus(0)
 	assert.Assert(s.t, !status.Exposure.Survives["region"] && slices.ContainsFunc(status.Replication, func(r regions.ReplicationRule) bool {
-		return r.Placing != nil && r.Placing.Left > 0
+		return r.Placement != nil && r.Placement.Left > 0
 	}), "%+v", status)
 	assert.Equal(s.t, status.Clusters[0].Pools[0].Replicas, 3, "a replica was removed before the data was rebalanced")
 	setRebalanceDuration("1s")

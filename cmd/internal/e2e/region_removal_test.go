@@ -58,7 +58,7 @@ func TestAddAndRemoveRegion(t *testing.T) {
 	d.runForJSON(&status, 0, "status")
 	assert.Assert(t, len(status.Clusters) == 3 && status.Clusters[2].Leaves)
 	plan := d.planWithExitCode(0, "--allow-removal=euw1")
-	assert.Assert(t, len(plan.Leavers) == 1 && plan.Leavers[0].Context == "euw1" && plan.Summary.Removed == 1)
+	assert.Assert(t, len(plan.RemovedClusters) == 1 && plan.RemovedClusters[0].Context == "euw1" && plan.Summary.Removed == 1)
 	d.expectExit(12, "restart", "--dry-run")
 	run := d.startQuorate("apply", "--auto-approve", "--allow-removal=euw1")
 	run.waitForProgress(t, "objects from euw1")

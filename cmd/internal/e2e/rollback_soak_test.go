@@ -43,7 +43,7 @@ func TestUpgradeRequiresRecentBackup(t *testing.T) {
 	d.writeTopology(func(s *topologySettings) {
 		s.Image, s.Rollout = "v25.4.2", "requireBackup: 24h\n    backupCommand: [./last-backup]"
 	})
-	assert.DeepEqual(t, d.mustPlan().Unasked, []string{"rollout.backupCommand"})
+	assert.DeepEqual(t, d.mustPlan().SkippedFields, []string{"rollout.backupCommand"})
 	d.expectExit(12, "apply", "--auto-approve") // the timestamp file does not exist yet
 	setBackupTime(time.Now().Add(-25 * time.Hour))
 	d.expectExit(12, "plan", "--run-backup-command")

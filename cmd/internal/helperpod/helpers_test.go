@@ -197,7 +197,7 @@ func newWorkspaceFixture(t *testing.T, dataDir string) workspaceFixture {
 	}}
 	for name, w := range map[string]*rollout.Workspace{"c1": &f.c1, "c2": &f.c2} {
 		*w = rollout.Workspace{Source: "kept", SourceVolume: "source", Staged: regions.RetainedVolumeRef{
-			Replica: regions.ReplicaID{Cluster: name, Pool: "db"}, Claim: "data-db-0", UID: "1", Staged: true,
+			Replica: regions.ReplicaID{Cluster: name, Pool: "db"}, PVC: "data-db-0", UID: "1", Staged: true,
 		}}
 		assert.NilError(t, os.MkdirAll(clusters[name].path(WorkDir+"/lost+found"), 0o700))
 		assert.NilError(t, f.Start(t.Context(), *w))

@@ -96,12 +96,12 @@ func newTemplate(t *regions.Topology, objects []map[string]any, replica regions.
 // Options describe one helper pod.
 type Options struct {
 	Name string
-	// Purpose is a label value. Pods with the same purpose and a Claim are spread like the replicas.
+	// Purpose is a label value. Pods with the same purpose and a PVC are spread like the replicas.
 	Purpose string
 	// Namespace defaults to the deployment's. In another namespace, the pod uses the default ServiceAccount.
 	Namespace string
-	// Claim is the PVC for WorkDir. If it is empty, WorkDir is an emptyDir.
-	Claim string
+	// PVC is the PVC for WorkDir. If it is empty, WorkDir is an emptyDir.
+	PVC string
 	// Source is a PVC that a replica has used. It is mounted read-only.
 	Source string
 	// Storage is the ephemeral storage to request for the emptyDir, in bytes. Zero requests none.
@@ -136,7 +136,7 @@ func (t *Template) NewPod(client Client, o Options) (*Pod, error) {
 	if o.Namespace != "" && o.Namespace != t.namespace {
 		object.Namespace, object.Spec.ServiceAccountName = o.Namespace, ""
 	}
-	t.retargetPlacement(&object.Spec, own, o.Claim != "")
+	t.retargetPlacement(&object.Spec, own, o.PVC != "")
 	t.addContainers(&object.Spec, cmp.Or(o.IdleTimeout, idleTimeout))
 	pod := &Pod{Object: object, client: client, cluster: t.replica.Cluster, resources: t.resourceChoices(o.Storage)}
 	if o.Certificates {
@@ -281,7 +281,7 @@ func (t *Template) mountConfiguration(spec *corev1.PodSpec) {
 func (t *Template) mountData(pod *Pod, o Options) error {
 	spec := &pod.Object.Spec
 	work := corev1.VolumeMount{Name: "quorate-work", MountPath: WorkDir}
-	if o.Claim == "" {
+	if o.PVC == "" {
 		addMount(spec, work, corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}})
 		pod.DataDir = WorkDir + "/data"
 		if o.Source == "" {
@@ -296,9 +296,9 @@ func (t *Template) mountData(pod *Pod, o Options) error {
 		return corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: name, ReadOnly: readOnly}}
 	}
 	inMount := strings.TrimPrefix(path.Clean(t.data.Directory), path.Clean(t.data.Mount.MountPath))
-	if o.Claim != "" {
+	if o.PVC != "" {
 		work.SubPath, pod.DataDir = subPath, path.Join(WorkDir, inMount)
-		addMount(spec, work, claim(o.Claim, false))
+		addMount(spec, work, claim(o.PVC, false))
 	}
 	if o.Source != "" {
 		// No subPath, because the kubelet cannot create a missing one on a read-only volume. Only the mount is read-only, because a

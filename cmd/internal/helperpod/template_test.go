@@ -20,7 +20,7 @@ func newTestPod(t *testing.T, subPath string, o Options) (*Pod, error) {
 
 func TestPodRunsLikeTheReplicaWithoutBeingOne(t *testing.T) {
 	t.Parallel()
-	pod, err := newTestPod(t, "pods/$(POD)", Options{Name: "p", Purpose: "restore", Claim: "staged", Source: "kept"})
+	pod, err := newTestPod(t, "pods/$(POD)", Options{Name: "p", Purpose: "restore", PVC: "staged", Source: "kept"})
 	assert.NilError(t, err)
 	spec, own := pod.Object.Spec, map[string]string{"quorate.dev/helper": "db", "quorate.dev/helper-purpose": "restore"}
 	assert.DeepEqual(t, pod.Object.Labels, own)
@@ -58,6 +58,6 @@ func TestPodWithoutPVCIsNotSpread(t *testing.T) {
 // The replica would look for its data in another directory, and start without it.
 func TestUnknownSubPathIsRefused(t *testing.T) {
 	t.Parallel()
-	_, err := newTestPod(t, "$(NODE)", Options{Claim: "staged"})
+	_, err := newTestPod(t, "$(NODE)", Options{PVC: "staged"})
 	assert.ErrorContains(t, err, "subPathExpr")
 }

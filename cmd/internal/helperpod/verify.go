@@ -52,7 +52,7 @@ func (t *Template) NewVerification(client ScratchClient, scope kube.Scope, p pro
 func (t *Template) newVerification(client ScratchClient, scope kube.Scope, p profiles.Profile, s kube.Scratch) (*Verification, error) {
 	s.Token = rand.Text()
 	pod, err := t.NewPod(client, Options{
-		Name: s.Name, Purpose: purposeVerify, Namespace: s.NamespaceName(), Claim: s.Name, IdleTimeout: shortIdleTimeout,
+		Name: s.Name, Purpose: purposeVerify, Namespace: s.NamespaceName(), PVC: s.Name, IdleTimeout: shortIdleTimeout,
 	})
 	if err != nil {
 		return nil, err

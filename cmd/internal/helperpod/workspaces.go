@@ -101,7 +101,7 @@ func (ws *Workspaces) newPods(
 	if claim, err = template.ClaimTemplate(); err != nil {
 		return pods, claim, err
 	}
-	o := Options{Name: key.claim, Purpose: purposeRestore, Claim: key.claim, Certificates: ws.Profile.Archive != nil}
+	o := Options{Name: key.claim, Purpose: purposeRestore, PVC: key.claim, Certificates: ws.Profile.Archive != nil}
 	if separate {
 		if pods.staging, err = template.NewPod(client, o); err != nil {
 			return pods, claim, err

@@ -157,7 +157,7 @@ func (m *metricSet) addFaultTolerance(s *view.Status, check safety.SurvivalCheck
 			"unreachable clusters count as down.", oneIf(s.FaultTolerance.Survives[failure]), "failure", string(failure))
 	}
 	m.add("quorate_quorum_margin", "Number of further voters that can fail without losing quorum. Replicas in unreachable clusters "+
-		"count as down.", float64(s.FaultTolerance.Slack))
+		"count as down.", float64(s.FaultTolerance.QuorumMargin))
 }
 
 func (m *metricSet) addReplicaCounts(t *regions.Topology, c view.ClusterStatus) {
@@ -177,7 +177,8 @@ func (m *metricSet) addReplicaCounts(t *regions.Topology, c view.ClusterStatus) 
 				slices.Concat(labels, []string{"replica", r.ID.Pod(), "node_name", r.LostNode.Name})...)
 		}
 	}
-	m.add("quorate_cluster_evacuated", "1 if the cluster's region is evacuated.", oneIf(c.Evacuation != nil && c.Evacuation.Doubt == ""),
+	m.add("quorate_cluster_evacuated", "1 if the cluster's region is evacuated.",
+		oneIf(c.Evacuation != nil && c.Evacuation.Unconfirmed == ""),
 		labels...)
 	m.add("quorate_cluster_replicas_desired", "Number of replicas that the topology specifies for the cluster.", float64(desired),
 		labels...)
@@ -281,7 +282,7 @@ func (m *metricSet) addDiskUsage(report *diskusage.Report) {
 func (m *metricSet) addExpiryTimes(t *regions.Topology, state regions.ClusterState) {
 	if first := certificateExpiry(state); !first.At.IsZero() {
 		limit := "certificate"
-		if first.Authority != "" {
+		if first.CA != "" {
 			limit = "ca"
 		}
 		m.add("quorate_certificate_expiry_timestamp_seconds", "Unix time at which the first of the cluster's certificates, or its CA, "+
@@ -299,10 +300,10 @@ func certificateExpiry(state regions.ClusterState) certificates.Expiry {
 
 // issuedDNSCredentials omits targets that are not in the topology, so that a cluster cannot choose label values.
 func issuedDNSCredentials(t *regions.Topology, state regions.ClusterState) []regions.Credential {
-	if state.Authority == nil {
+	if state.DNSServer == nil {
 		return nil
 	}
-	return lists.Filter(state.Authority.Credentials, func(c regions.Credential) bool {
+	return lists.Filter(state.DNSServer.Credentials, func(c regions.Credential) bool {
 		_, listed := t.ClusterByName(c.Cluster)
 		return listed && !c.Extra && !c.Expires.IsZero()
 	})

@@ -39,7 +39,7 @@ func newSampleState(t *testing.T, name string, others []string) regions.ClusterS
 	pair, err := ca.Issue(certificates.Requirement{File: "peer", User: "peer"}, now, rand.Reader)
 	assert.NilError(t, err)
 	runs, err := regions.RunHistory("").WithRun(regions.RunRecord{
-		ID: "run", Command: "quorate apply", Started: now.Add(-time.Hour), Told: now.Add(-time.Minute),
+		ID: "run", Command: "quorate apply", Started: now.Add(-time.Hour), Updated: now.Add(-time.Minute),
 	})
 	assert.NilError(t, err)
 	return regions.ClusterState{
@@ -49,7 +49,7 @@ func newSampleState(t *testing.T, name string, others []string) regions.ClusterS
 			ID: regions.ReplicaID{Cluster: name, Pool: "db"}, Phase: "Running", Ready: true, IPs: []string{"10.0.0.1"},
 		}},
 		Webhook: &regions.EvictionWebhookState{
-			Server: regions.DNSServerState{Exists: true, Wanted: 2, Ready: 2}, Report: regions.EvictionWebhookReport{
+			Server: regions.DNSServerState{Exists: true, Desired: 2, Ready: 2}, Report: regions.EvictionWebhookReport{
 				Probed: now, Reached: true, CertificateExpires: now.AddDate(1, 0, 0),
 				Waiting: []regions.WaitingEviction{
 					{Pod: "db-0", Since: now.Add(-time.Minute), Requested: now}, {Pod: "forged", Requested: now},
@@ -59,10 +59,10 @@ func newSampleState(t *testing.T, name string, others []string) regions.ClusterS
 		},
 		Lease:        &regions.LeaseState{Holder: "run", RenewTime: now, DurationSeconds: 30},
 		Certificates: &regions.CertificatesState{Chains: map[string]string{"peer": string(pair.Certificate)}},
-		Authority: &regions.DNSServerState{Credentials: lists.Map(append(others, "not-in-the-topology"), func(c string) regions.Credential {
+		DNSServer: &regions.DNSServerState{Credentials: lists.Map(append(others, "not-in-the-topology"), func(c string) regions.Credential {
 			return regions.Credential{Cluster: c, Expires: now.Add(24 * time.Hour)}
 		})},
-		Record: regions.StateConfigMap{
+		Stored: regions.StateConfigMap{
 			Exists: true, Database: regions.DatabaseRecord{ClusterID: "7", Installed: "first"}, Runs: runs,
 			Backups: regions.BackupRecords{
 				{At: now.Add(-time.Hour), DatabaseID: "7", Quorum: true},
@@ -155,7 +155,7 @@ func unchanged(*planner.Observation) {}
 // makeUnreachable also ends the run, during which a weaker goal applies.
 func makeUnreachable(clusters ...string) func(*planner.Observation) {
 	return func(o *planner.Observation) {
-		o.State.Lease, o.State.Record.Runs = nil, ""
+		o.State.Lease, o.State.Stored.Runs = nil, ""
 		if slices.Contains(clusters, o.Cluster) {
 			*o = planner.Observation{Cluster: o.Cluster, Unreachable: "connection refused"}
 		}
@@ -226,8 +226,8 @@ func TestUnknownValuesAreOmitted(t *testing.T) {
 	wrongCluster := newSnapshot(t, unchanged)
 	wrongCluster.Status.WrongClusterError = "the context of a points to another cluster"
 	forget := func(o *planner.Observation) {
-		o.State.Record.Backups, o.State.Record.Drills, o.State.Authority, o.State.Certificates = nil, nil, nil, nil
-		o.State.Record.RestoreDrills.Drills = nil
+		o.State.Stored.Backups, o.State.Stored.Drills, o.State.DNSServer, o.State.Certificates = nil, nil, nil, nil
+		o.State.Stored.RestoreDrills.Drills = nil
 	}
 	queryFailed := newSnapshot(t, forget)
 	queryFailed.Status.CanRebuild, queryFailed.Expected = false, []DataKind{DataBackup}

@@ -113,7 +113,7 @@ func (p *networkProber) nodeQueries(from string, found map[string]*preflight.Pro
 	}
 	var out []preflight.ProbeQuery
 	for _, to := range lists.Difference(p.reachableClusters(), []string{from}) {
-		nodes := lists.Filter(p.sites[to].Ground.Nodes, func(n regions.NodeHeadroom) bool { return len(n.Addresses.InternalIPs) > 0 })
+		nodes := lists.Filter(p.sites[to].Resources.Nodes, func(n regions.NodeHeadroom) bool { return len(n.Addresses.InternalIPs) > 0 })
 		for _, n := range nodes[:min(nodesPerCluster, len(nodes))] {
 			target := net.JoinHostPort(n.Addresses.InternalIPs[0], strconv.Itoa(cmp.Or(n.Addresses.KubeletPort, defaultKubeletPort)))
 			out = append(out, preflight.ProbeQuery{Kind: preflight.QueryTCP, Target: target, To: to})
@@ -147,7 +147,7 @@ func (p *networkProber) probePodDNSChecks(cluster string) []preflight.ProbeQuery
 	out := []preflight.ProbeQuery{{Kind: preflight.QueryResolver, Target: "kubernetes.default.svc"}}
 	name := strings.TrimSuffix(dns.SeedName(p.Topology.Spec.DNS.Zone, 0), ".")
 	servers := p.Topology.ExternalDNSServers()
-	if p.Topology.InClusterDNSServer() != nil && p.observed[cluster].State.Record.Exists {
+	if p.Topology.InClusterDNSServer() != nil && p.observed[cluster].State.Stored.Exists {
 		c, _ := p.Topology.ClusterByName(cluster)
 		for _, server := range c.DNSServers {
 			servers = append(servers, net.JoinHostPort(server, "53"))
@@ -185,7 +185,7 @@ func (p *networkProber) checkFromReplicas(ctx context.Context) map[string]*prefl
 	found := p.forEachReachableCluster(func(cluster string) *preflight.ProbeReport {
 		if problem := p.whyReplicasCannotProbe(cluster); problem != "" {
 			return &preflight.ProbeReport{
-				Doubt: true, Problem: problem, Mend: "pass --probe-image to run the check from dedicated probe pods",
+				IsInconclusive: true, Problem: problem, Hint: "pass --probe-image to run the check from dedicated probe pods",
 			}
 		}
 		remote := lists.Filter(connections, func(q preflight.ProbeQuery) bool { return q.To != cluster })
@@ -244,8 +244,8 @@ func (p *networkProber) checkFromReplica(ctx context.Context, id regions.Replica
 	}
 	if problem != "" {
 		return &preflight.ProbeReport{
-			Doubt: true, Problem: fmt.Sprintf("could not run the network check from replica %s: %s", id.Pod(), problem),
-			Mend: "pass --probe-image to run the check from dedicated probe pods",
+			IsInconclusive: true, Problem: fmt.Sprintf("could not run the network check from replica %s: %s", id.Pod(), problem),
+			Hint: "pass --probe-image to run the check from dedicated probe pods",
 		}
 	}
 	return preflight.NewProbeReport(id.Cluster, "replica "+id.Pod(), checks, preflight.ParseProbeResults(result.Stdout))

@@ -227,7 +227,7 @@ func (n *fakeNetwork) runPreflight(t *testing.T, replicas ...regions.PodState) (
 		state := regions.ClusterState{NamespaceExists: true, Sandbox: true}
 		state.Pods = slices.DeleteFunc(slices.Clone(replicas), func(p regions.PodState) bool { return p.ID.Cluster != name })
 		observed = append(observed, planner.Observation{Cluster: name, State: state})
-		sites = append(sites, preflight.TargetCluster{Cluster: name, Ground: regions.ClusterResources{
+		sites = append(sites, preflight.TargetCluster{Cluster: name, Resources: regions.ClusterResources{
 			Nodes: []regions.NodeHeadroom{{Addresses: regions.NodeAddresses{InternalIPs: []string{n.clusters[name].nodeIP()}}}},
 		}})
 	}

@@ -53,7 +53,7 @@ func (n Checker) CheckHairpin(ctx context.Context, cluster string, lb regions.Lo
 	job.Labels = map[string]string{loadbalancer.PendingLabel: lb.Replica.Pod()}
 	pod, problem := p.startProbePod(ctx, cluster, job)
 	if problem != nil {
-		return fmt.Errorf("%s; %s", texts.SafeLine(problem.Problem), problem.Mend)
+		return fmt.Errorf("%s; %s", texts.SafeLine(problem.Problem), problem.Hint)
 	}
 	return p.waitForHairpin(ctx, pod, joinHostsAndPorts(lb.IPs, job.Ports))
 }

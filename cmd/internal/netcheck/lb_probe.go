@@ -29,7 +29,7 @@ func (p *networkProber) exposeThroughLoadBalancer(ctx context.Context, pod *prob
 	const permissionsHint = "check the namespace's ResourceQuotas and admission policies. To see the required permissions, run `quorate " +
 		"rbac --mode probe`"
 	problem := func(code, message, hint string) *preflight.ProbeReport {
-		return &preflight.ProbeReport{Problem: texts.SafeLine(message), ProblemCode: code, Mend: hint}
+		return &preflight.ProbeReport{Problem: texts.SafeLine(message), ProblemCode: code, Hint: hint}
 	}
 	cluster := p.Clusters[pod.cluster]
 	template, err := probeServiceTemplate(p.Topology, pod.cluster, pod.job)

@@ -238,7 +238,7 @@ func (p *networkProber) runChecks(ctx context.Context, pod *probePod, queries []
 	if err != nil {
 		return &preflight.ProbeReport{
 			Problem: "could not run the network check from the probe pod: " + err.Error(),
-			Mend:    "set --probe-image to an image of this quorate version",
+			Hint:    "set --probe-image to an image of this quorate version",
 		}
 	}
 	return preflight.NewProbeReport(pod.cluster, "pod "+pod.state.Pod, queries, results)

@@ -46,11 +46,11 @@ func (p *networkProber) probeNamespace(cluster string) string {
 func (p *networkProber) newProbeJob(cluster, namespace string, ports []int) kube.Probe {
 	job := kube.Probe{
 		Deployment: p.Topology.Metadata.Name, Namespace: namespace, Name: p.name, Image: p.options.Image, Ports: ports,
-		Nonce: p.name + "-" + cluster, Lasts: p.options.PodStartTimeout + 4*checkTimeout,
+		Nonce: p.name + "-" + cluster, Duration: p.options.PodStartTimeout + 4*checkTimeout,
 		NamespaceUser: p.Topology.Spec.PodSecurity == regions.PodSecurityOpenShift,
 	}
 	if p.Topology.UsesLoadBalancers() {
-		job.Lasts += 2 * p.options.LoadBalancerTimeout
+		job.Duration += 2 * p.options.LoadBalancerTimeout
 	}
 	// The result depends on the subnets and firewall rules of the replicas' nodes, which may also be the only ones.
 	c, _ := p.Topology.ClusterByName(cluster)
@@ -67,7 +67,7 @@ func (p *networkProber) newProbeJob(cluster, namespace string, ports []int) kube
 func forbiddenReport(err error) *preflight.ProbeReport {
 	return &preflight.ProbeReport{
 		ProblemCode: preflight.CodeNotChecked, Problem: "the network was not checked: " + err.Error(),
-		Mend: "obtain the permissions printed by `quorate rbac --mode probe`",
+		Hint: "obtain the permissions printed by `quorate rbac --mode probe`",
 	}
 }
 
@@ -84,7 +84,7 @@ func (p *networkProber) startProbePod(ctx context.Context, cluster string, job k
 		}
 		return &preflight.ProbeReport{
 			Problem: fmt.Sprintf(format, args...),
-			Mend: "make sure that a pod with image " + job.Image + " can run in namespace " + job.Namespace + needs + ". To see the " +
+			Hint: "make sure that a pod with image " + job.Image + " can run in namespace " + job.Namespace + needs + ". To see the " +
 				"required permissions, run `quorate rbac --mode probe`",
 		}
 	}

@@ -30,7 +30,7 @@ func (c *checker) listMembers(ctx context.Context, pod dbclient.Pod, verify func
 		if err != nil {
 			return err
 		}
-		return verify(slices.DeleteFunc(members, func(m regions.DatabaseMember) bool { return m.Gone }))
+		return verify(slices.DeleteFunc(members, func(m regions.DatabaseMember) bool { return m.Removed }))
 	}})
 	return err
 }

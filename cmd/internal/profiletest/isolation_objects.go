@@ -114,11 +114,11 @@ func (i *isolation) confine(o object) {
 	case "Service":
 		i.confineService(o)
 	case "PersistentVolumeClaim":
-		i.confineClaim(o)
+		i.confinePVC(o)
 	case "StatefulSet":
 		deleteFields(spec, "persistentVolumeClaimRetentionPolicy") // a stopped replica must keep its volume
 		for _, template := range children(spec, "volumeClaimTemplates") {
-			i.confineClaim(template)
+			i.confinePVC(template)
 		}
 	}
 	if pod := child(spec, "template", "spec"); pod != nil {
@@ -142,8 +142,8 @@ func (i *isolation) confineService(o object) {
 	}
 }
 
-// confineClaim makes a PVC or its template request a small, new and empty volume.
-func (i *isolation) confineClaim(claim object) {
+// confinePVC makes a PVC or its template request a small, new and empty volume.
+func (i *isolation) confinePVC(claim object) {
 	spec, metadata := child(claim, "spec"), child(claim, "metadata")
 	if spec == nil {
 		return // the API server rejects it
@@ -194,7 +194,7 @@ func (i *isolation) confineVolume(owner, volume object) {
 		switch source {
 		case "name", "configMap", "secret", "projected", "downwardAPI", "emptyDir", "image", "persistentVolumeClaim":
 		case "ephemeral":
-			i.confineClaim(child(volume, source, "volumeClaimTemplate"))
+			i.confinePVC(child(volume, source, "volumeClaimTemplate"))
 		default:
 			i.refuse(codeExternalVolume, "replace the volume by an emptyDir with a patch in a copy of the topology, and test the copy",
 				"%s has the %s volume %v, which production may also use", describeObject(owner), source, volume["name"])

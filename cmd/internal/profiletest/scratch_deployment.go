@@ -116,7 +116,7 @@ func (r *waitReporter) Event(e rollout.Event) {
 	}
 }
 
-func (*waitReporter) End(error) {}
+func (*waitReporter) Finish(error) {}
 
 func (*waitReporter) Close() {}
 

@@ -14,7 +14,7 @@ func renderDrillSection(r Report) safeHTML {
 	if d == nil {
 		return ""
 	}
-	timeline := timeScale{d.Times.Begun, d.Times.Whole}
+	timeline := timeScale{d.Times.Begun, d.Times.AllRecovered}
 	timeline.extendTo(r.Ended)
 	marks, legend := renderDrillEvents(d.Times, timeline)
 	allowedLoss := ""
@@ -44,7 +44,7 @@ func renderDrillEvents(at drill.Timeline, timeline timeScale) (marks, legend saf
 	for _, m := range []struct {
 		at            time.Time
 		symbol, label string
-	}{{at.Struck, "▼", "Failure injected"}, {at.Ended, "▽", "Failure reverted"}, {at.Whole, "◆", "All replicas recovered"}} {
+	}{{at.Struck, "▼", "Failure injected"}, {at.Reverted, "▽", "Failure reverted"}, {at.AllRecovered, "◆", "All replicas recovered"}} {
 		if !m.at.IsZero() {
 			marks += timeline.renderMarker(m.at, m.symbol)
 			legend += htmlElement("li", "", escapeTextf("%s %s at %s", m.symbol, m.label, view.FormatDuration(m.at.Sub(at.Begun))))
@@ -83,8 +83,8 @@ func renderProbeResult(a drill.ProbeReport, timeline timeScale, marks safeHTML) 
 	if len(a.Outages) == 0 {
 		details = htmlElement("li", "", escapeText("Downtime: "+view.DescribeNoDowntime(a)))
 	}
-	if a.Blind > 0 {
-		details += htmlElement("li", "", escapeTextf("Not measured for %s: the probe could not run", view.FormatDuration(a.Blind)))
+	if a.Skipped > 0 {
+		details += htmlElement("li", "", escapeTextf("Not measured for %s: the probe could not run", view.FormatDuration(a.Skipped)))
 	}
 	return htmlElement("li", "",
 		htmlElement("h3", "", escapeText(a.Probe), omitIfEmpty(a.From, " "+htmlElement("small", "", escapeText("from "+a.From)))),

@@ -19,7 +19,7 @@ func TestPageTitleAndAuthor(t *testing.T) {
 	rollback, scale := all["update"], all["update"]
 	rollback.Command = "quorate rollback"
 	scale.Parts = []*PlanRecord{{Run: &RunRecord{}, Plan: &planner.Plan{
-		Promise: planner.SurvivalGoal{InForce: true}, Summary: planner.Summary{Removed: 1},
+		Goal: planner.SurvivalGoal{Applies: true}, Summary: planner.Summary{Removed: 1},
 		Steps: []planner.Step{{Kind: planner.KindDecommission}},
 	}}}
 	for want, r := range map[string]Report{
@@ -53,7 +53,8 @@ func TestFaultToleranceLevelsHaveDistinctStyles(t *testing.T) {
 	t.Parallel()
 	seen := map[styleClass]bool{}
 	for _, f := range append(regions.FailureKinds(), regions.FailureNone) {
-		level := faultToleranceStyle(&rollout.Health{Exposure: regions.FaultTolerance{Survives: map[regions.Failure]bool{f: true}}}, true)
+		level := faultToleranceStyle(&rollout.Health{FaultTolerance: regions.FaultTolerance{Survives: map[regions.Failure]bool{f: true}}},
+			true)
 		assert.Check(t, !seen[level], f)
 		assert.Check(t, cmp.Contains(stylesheet, "i."+string(level)+" {"))
 		seen[level] = true

@@ -66,7 +66,7 @@ func renderPlan(p PlanRecord, id string) safeHTML {
 // renderPlanEstimate renders how long a plan takes, when it waits, and how to undo it.
 func renderPlanEstimate(p *planner.Plan) safeHTML {
 	var facts []labeledValue
-	for _, line := range view.RunEstimateLines(p.Outlook) {
+	for _, line := range view.RunEstimateLines(p.Estimate) {
 		facts = append(facts, labeledValue{line.Label, line.Text})
 	}
 	if len(facts) == 0 {
@@ -138,12 +138,12 @@ func replicaStateStyle(s rollout.ReplicaState) styleClass {
 
 // renderFaultTolerance renders the fault tolerance in steady state, now, after the plan and during the run.
 func renderFaultTolerance(p PlanRecord) safeHTML {
-	now := view.DescribeObservedTolerance(p.Plan.Promise.Now, len(p.Plan.UnreachableClusters()) > 0)
+	now := view.DescribeObservedTolerance(p.Plan.Goal.Now, len(p.Plan.UnreachableClusters()) > 0)
 	if health := p.latestHealth(); health != nil {
 		now = describeFaultTolerance(health)
 	}
 	now = cmp.Or(view.DescribeSplitBrainTolerance(p.Plan), now)
-	facts := []labeledValue{{"In steady state", p.Plan.Promise.AtRest.String()}, {"Last observed", now}}
+	facts := []labeledValue{{"In steady state", p.Plan.Goal.SteadyState.String()}, {"Last observed", now}}
 	if after := view.DescribeFinalFaultTolerance(p.Plan); after != "" {
 		facts = append(facts, labeledValue{"After this plan", after})
 	}
@@ -161,7 +161,7 @@ func renderFaultTolerance(p PlanRecord) safeHTML {
 		}
 		level := describeFaultTolerance(c.Health)
 		if styles[level] == "" {
-			levels, styles[level] = append(levels, level), faultToleranceStyle(c.Health, p.Plan.Promise.InForce)
+			levels, styles[level] = append(levels, level), faultToleranceStyle(c.Health, p.Plan.Goal.Applies)
 		}
 		durations[level] += end.Sub(c.At)
 		spans += timeline.renderSpan(c.At, end, styles[level])
@@ -178,17 +178,17 @@ func describeFaultTolerance(h *rollout.Health) string {
 	if h.HealthCheckFailed {
 		return view.DescribeUnknownTolerance(h)
 	}
-	if h.Unsure {
+	if h.IsUnknown {
 		return "unknown (full replication not yet confirmed by the database)"
 	}
-	return view.DescribeObservedTolerance(h.Exposure, view.HasUnreachableReplicas(h))
+	return view.DescribeObservedTolerance(h.FaultTolerance, view.HasUnreachableReplicas(h))
 }
 
 // faultToleranceStyle returns the style for a level of fault tolerance. Unavailability during installation is not shown as an error.
 func faultToleranceStyle(h *rollout.Health, goalInForce bool) styleClass {
-	e := h.Exposure
+	e := h.FaultTolerance
 	switch {
-	case h.Unsure, !goalInForce && !e.HasQuorum():
+	case h.IsUnknown, !goalInForce && !e.HasQuorum():
 		return stylePlain
 	case !e.HasQuorum():
 		return styleBad

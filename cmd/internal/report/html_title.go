@@ -40,7 +40,7 @@ func operationTitleFromSteps(r Report, newImage bool) string {
 	switch {
 	case len(steps) == 0:
 		return "Command"
-	case !r.Parts[0].Plan.Promise.InForce && added:
+	case !r.Parts[0].Plan.Goal.Applies && added:
 		return "Installation"
 	}
 	var names []string

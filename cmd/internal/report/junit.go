@@ -138,7 +138,7 @@ func buildPlanSuite(p PlanRecord) junitTestSuite {
 func buildDrillSuite(d DrillResult) junitTestSuite {
 	s := junitTestSuite{
 		Name: "drill: " + d.Lost, At: formatJUnitTimestamp(d.Times.Begun),
-		Time: formatJUnitSeconds(d.Times.Whole.Sub(d.Times.Begun)),
+		Time: formatJUnitSeconds(d.Times.AllRecovered.Sub(d.Times.Begun)),
 	}
 	verdict := junitTestCase{
 		Class: "drill", Name: fmt.Sprintf("recovers within %s of the loss of %s", d.RecoveryTimeObjective, d.Lost),

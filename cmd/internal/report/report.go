@@ -99,7 +99,7 @@ type DrillResult struct {
 	Summary               string              `json:"sentence,omitempty"` // the result in one sentence
 	Drill                 string              `json:"drill,omitempty"`    // such as region-loss
 	Run                   string              `json:"run,omitempty"`
-	Who                   string              `json:"who,omitempty"`
+	User                  string              `json:"who,omitempty"`
 	Lost                  string              `json:"lost"`
 	Verdict               drill.Verdict       `json:"verdict"`
 	Reasons               []string            `json:"reasons,omitempty"`

@@ -97,14 +97,14 @@ func sampleDrillResult(r Report) *DrillResult {
 			"30s"},
 		RecoveryTimeObjective: 30 * time.Second,
 		Expected:              "The database kept its quorum.", Times: drill.Timeline{
-			Begun: r.Began, Struck: at(60), Ended: at(120),
-			Whole: at(150),
+			Begun: r.Began, Struck: at(60), Reverted: at(120),
+			AllRecovered: at(150),
 		},
 		Accounts: []drill.ProbeReport{
-			{Probe: "the database", From: "us-east1", Interval: time.Second, Samples: 200, Unseen: time.Second},
+			{Probe: "the database", From: "us-east1", Interval: time.Second, Samples: 200, Resolution: time.Second},
 			{
 				Probe: "https://shop.example.com/healthz", Interval: 500 * time.Millisecond, Samples: 400, Outages: []drill.Outage{out},
-				Blind: 5 * time.Second,
+				Skipped: 5 * time.Second,
 			},
 		},
 	}
@@ -112,7 +112,7 @@ func sampleDrillResult(r Report) *DrillResult {
 
 func sampleRestoreResult() restoredrill.Result {
 	r := restoredrill.Result{
-		Run: "20260301T030000Z-abc", Who: "ana@laptop", Deployment: "bank", Cluster: "use1", Namespace: "quorate-restore-drill-bank",
+		Run: "20260301T030000Z-abc", User: "ana@laptop", Deployment: "bank", Cluster: "use1", Namespace: "quorate-restore-drill-bank",
 		Objectives: restoredrill.Objectives{RecoveryPoint: time.Minute}, RecoveryTime: 95 * time.Second, Query: maliciousText,
 		Restored: &archive.Point{
 			Generation: "bank-20260201T000000Z-0123abcd", Backup: "20260228-030000F_20260301-020000D", SizeBytes: 5 << 30, LSN: "0/5000000",
@@ -217,8 +217,8 @@ func TestJUnitCountsMatchTestCases(t *testing.T) {
 
 func TestShowsFaultToleranceAfterMembershipChange(t *testing.T) {
 	t.Parallel()
-	after := regions.FaultTolerance{Survives: map[regions.Failure]bool{regions.FailureNode: true}, Slack: 7}
-	step := planner.Step{Kind: planner.KindDecommission, Exposure: &after}
+	after := regions.FaultTolerance{Survives: map[regions.Failure]bool{regions.FailureNode: true}, QuorumMargin: 7}
+	step := planner.Step{Kind: planner.KindDecommission, FaultTolerance: &after}
 	assert.Assert(t, strings.Contains(string(renderFaultTolerance(PlanRecord{Plan: &planner.Plan{Steps: []planner.Step{step}}})),
 		after.String()))
 	step.Payload.Replaces = true

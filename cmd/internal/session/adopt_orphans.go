@@ -25,5 +25,5 @@ func (s *Session) recoverPreviousTemplates(ctx context.Context, w *Clusters, obs
 	in := w.PlanInput(observed)
 	in.Desired = d.Desired
 	planner.SetTrustAnnotation(in) // mark them like the desired templates
-	w.PartialInput.Former, w.PartialInput.FormerUntried = planner.PodTemplatesOf(d.Desired), !target.To.Succeeded()
+	w.PartialInput.PreviousTemplates, w.PartialInput.PreviousWasIncomplete = planner.PodTemplatesOf(d.Desired), !target.To.Succeeded()
 }

@@ -24,7 +24,7 @@ func (s *Session) PreflightRegionExpansion(ctx context.Context, clusters []adopt
 		if c.HasClass, err = lookUpClasses(ctx, opened, classes); err != nil {
 			return err
 		}
-		if c.Offers, err = opened.ReadResources(ctx, c.Namespace, time.Now); err == nil {
+		if c.Resources, err = opened.ReadResources(ctx, c.Namespace, time.Now); err == nil {
 			c.Policies, err = opened.NetworkPolicies(ctx, c.Namespace)
 		}
 		return err
@@ -34,8 +34,8 @@ func (s *Session) PreflightRegionExpansion(ctx context.Context, clusters []adopt
 	}
 	sites := make([]preflight.TargetCluster, len(clusters))
 	for i, c := range clusters {
-		sites[i] = preflight.TargetCluster{Cluster: c.Name, Ground: c.Offers}
-		if slices.Contains(c.Offers.NotLooked, "nodes") {
+		sites[i] = preflight.TargetCluster{Cluster: c.Name, Resources: c.Resources}
+		if slices.Contains(c.Resources.Forbidden, "nodes") {
 			fmt.Fprintf(s.Narration, "warning: no permission to list nodes in %s, so its pod CIDR was not checked for overlaps\n", c.Name)
 		}
 	}
@@ -92,7 +92,7 @@ func (s *Session) ProbeClusterConnectivity(ctx context.Context, clusters []adopt
 func ForbiddenProbeError(sites []preflight.TargetCluster) error {
 	for _, site := range sites {
 		if p := site.Probe; p != nil && p.ProblemCode == preflight.CodeNotChecked {
-			return failure.WithHint(failure.UnsafePlan(errors.New(texts.SafeLine(p.Problem))), p.Mend)
+			return failure.WithHint(failure.UnsafePlan(errors.New(texts.SafeLine(p.Problem))), p.Hint)
 		}
 	}
 	return nil

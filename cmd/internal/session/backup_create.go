@@ -106,7 +106,7 @@ func (s *Session) CreateBackup(ctx context.Context, request BackupRequest) (Back
 	}
 	result.Record = regions.BackupRecord{
 		At: started.UTC().Truncate(time.Second), Revision: result.Snapshot.Revision, DatabaseID: source.DatabaseID,
-		ToFile: request.Path != "", Quorum: source.Serves,
+		ToFile: request.Path != "", Quorum: source.HasQuorumRead,
 	}
 	if request.Receipt != "" {
 		err = writeReceipt(request.Receipt, result.Deployment, result.Record, source.IsAuthoritative)
@@ -294,7 +294,7 @@ func checkSnapshotPath(path string) error {
 
 // refuseReplacement protects an existing file from a snapshot that would not count as a backup. An empty file has nothing to lose.
 func refuseReplacement(path string, source safety.BackupSource) error {
-	if info, err := os.Lstat(path); err != nil || info.Size() == 0 || source.Serves && source.IsAuthoritative {
+	if info, err := os.Lstat(path); err != nil || info.Size() == 0 || source.HasQuorumRead && source.IsAuthoritative {
 		return nil
 	}
 	return failure.WithHint(failure.UnsafePlan(fmt.Errorf("refused to replace the existing file, because a snapshot of %s may lack "+
@@ -344,7 +344,7 @@ func (w *Clusters) recordBackup(ctx context.Context, candidates safety.BackupCan
 			warnings.add(fmt.Sprintf("could not record this backup in %s: %v", states[i].Cluster, err))
 			continue
 		}
-		states[i].Record.Backups = states[i].Record.Backups.Merge(record, w.Now())
+		states[i].Stored.Backups = states[i].Stored.Backups.Merge(record, w.Now())
 		result.RecordedIn = append(result.RecordedIn, states[i].Cluster)
 	}
 	if rollout := w.Topology.Spec.Rollout; record.Qualifies() && len(rollout.BackupCommand) == 0 {

@@ -38,26 +38,27 @@ func TestRecordedBackupSatisfiesRequireBackupUnlessCommandIsSet(t *testing.T) {
 		var observed []planner.Observation
 		uids := map[string]string{"eu1": "eu1", "us1": "us1", "ap1": "ap1"}
 		for i, name := range regions.ClusterNames(topology) {
-			state := regions.ClusterState{Cluster: name, Record: regions.StateConfigMap{
+			state := regions.ClusterState{Cluster: name, Stored: regions.StateConfigMap{
 				Exists: true, Clusters: uids, Database: regions.DatabaseRecord{ClusterID: "one"},
 			}}
 			if i < recordedIn {
-				state.Record.Backups = regions.BackupRecords{backup}
+				state.Stored.Backups = regions.BackupRecords{backup}
 			}
 			observed = append(observed, planner.Observation{Cluster: state.Cluster, State: state})
 		}
 		w := &Clusters{Deployment: &Deployment{Topology: topology, Profile: profile}, Now: func() time.Time { return now }}
-		w.PartialInput.Without = excludedRegions
+		w.PartialInput.ExcludedRegions = excludedRegions
 		w.PartialInput.ReadOnly = true // the state ConfigMaps need no pods/exec
 		w.PartialInput.Backup = w.findLatestBackup(t.Context(), w.PlanInput(observed))
 		return w.PartialInput.Backup
 	}
-	assert.DeepEqual(t, find(2), planner.Backup{Asked: true, Ended: backup.At})
-	assert.DeepEqual(t, find(1), planner.Backup{Asked: true})
+	assert.DeepEqual(t, find(2), planner.Backup{WasQueried: true, Finished: backup.At})
+	assert.DeepEqual(t, find(1), planner.Backup{WasQueried: true})
 	others := regions.ClusterNames(topology)[1:]
-	assert.DeepEqual(t, find(1, topology.RegionOf(others[0]), topology.RegionOf(others[1])), planner.Backup{Asked: true, Ended: backup.At})
+	assert.DeepEqual(t, find(1, topology.RegionOf(others[0]), topology.RegionOf(others[1])),
+		planner.Backup{WasQueried: true, Finished: backup.At})
 	topology.Spec.Rollout.BackupCommand = []string{"./last-backup"}
-	assert.DeepEqual(t, find(3), planner.Backup{Unasked: []string{"./last-backup"}})
+	assert.DeepEqual(t, find(3), planner.Backup{SkippedCommand: []string{"./last-backup"}})
 }
 
 func TestSnapshotPathMustBeRegularFile(t *testing.T) {
@@ -91,7 +92,7 @@ func TestFailedOrDoubtfulSnapshotKeepsExistingFile(t *testing.T) {
 	}{{"previous", true, true, false}, {"previous", false, true, true}, {"previous", true, false, true}, {"", false, false, false}} {
 		dir := t.TempDir()
 		source := safety.BackupSource{IsAuthoritative: c.isAuthoritative}
-		source.Replica, source.Serves = topology.Replicas()[0].ID, c.serves
+		source.Replica, source.HasQuorumRead = topology.Replicas()[0].ID, c.serves
 		assert.NilError(t, os.WriteFile(filepath.Join(dir, "existing.db"), []byte(c.content), 0o600))
 		for name, isRefused := range map[string]bool{"existing.db": c.isRefused, "new.db": false} {
 			_, err := (&Session{Narration: io.Discard}).writeSnapshotFile(t.Context(), w, source, filepath.Join(dir, name), &warningList{})

@@ -66,7 +66,7 @@ func (s *Session) VerifyBackup(ctx context.Context, path, cluster string, o snap
 
 func (s *Session) beginVerification(w *Clusters, observed []planner.Observation, cluster string, v *helperpod.Verification) *Verified {
 	result := &Verified{Observed: observed, Result: restoredrill.Result{
-		Who: s.CurrentUser(), Deployment: w.Topology.Metadata.Name, Cluster: cluster, Namespace: v.Scratch.Name,
+		User: s.CurrentUser(), Deployment: w.Topology.Metadata.Name, Cluster: cluster, Namespace: v.Scratch.Name,
 	}}
 	result.AddEvent(s.Now(), "Verification started")
 	return result

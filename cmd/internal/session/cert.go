@@ -66,10 +66,10 @@ func (w *Clusters) UseSavedCA(ctx context.Context, saved *certificates.CA, obser
 	switch ca := w.PartialInput.CA; {
 	case ca.Supplied:
 		return nil
-	case ca.Kept == "":
+	case ca.Retained == "":
 		return fmt.Errorf("cannot compare the saved CA with the clusters' CA (nothing was changed): %s", cmp.Or(ca.Problem, ca.Unread))
 	default:
-		return failure.WithHint(failure.InvalidInput(fmt.Errorf("--ca-certificate: %s already stores a different CA", ca.KeptIn[0])),
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("--ca-certificate: %s already stores a different CA", ca.RetainedIn[0])),
 			"re-run the command without --ca-certificate and --ca-key. To switch to the saved CA afterwards, pass them to `quorate "+
 				"certs rotate --ca`")
 	}

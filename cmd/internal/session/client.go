@@ -123,7 +123,7 @@ func (s *Session) createClusterClients(d *Deployment) (*Clusters, error) {
 			"kubeconfig with --kubeconfig")
 	}
 	w.ByName, w.tombstones = clusters, tombstoneAccess{kubeconfig: s.Kubeconfig, options: options}
-	w.IsMaintenance = s.PlanOptions.LoseDisk != regions.ReplicaID{} || s.PlanOptions.ChangesTombstones() // the run does nothing else
+	w.IsMaintenance = s.PlanOptions.DiscardVolume != regions.ReplicaID{} || s.PlanOptions.ChangesTombstones() // the run does nothing else
 	if s.connect == nil {
 		w.configureDNSServerScopes()
 	}
@@ -205,7 +205,7 @@ func (w *Clusters) configureDNSServerScopes() {
 		watches := maps.Clone(endpoints)
 		delete(watches, name)
 		if w.Topology.InClusterDNSServer() != nil {
-			scope.Authority = &kube.DNSServerScope{Watches: watches, Now: w.Now, Published: true}
+			scope.DNSServer = &kube.DNSServerScope{Watches: watches, Now: w.Now, Published: true}
 		}
 		if w.Topology.Spec.EvictionWebhook != nil {
 			scope.Webhook = &kube.DNSServerScope{Watches: watches, Now: w.Now, Published: true}
@@ -218,8 +218,8 @@ func (w *Clusters) configureDNSServerScopes() {
 // EnableSecretReads makes observations read the Secrets with credentials, which is required to issue credentials or to plan that.
 func (w *Clusters) EnableSecretReads() {
 	for name, scope := range w.Scopes {
-		if scope.Authority != nil {
-			scope.Authority.Published = false
+		if scope.DNSServer != nil {
+			scope.DNSServer.Published = false
 		}
 		if scope.Webhook != nil {
 			scope.Webhook.Published = false
@@ -265,7 +265,7 @@ func (d *Deployment) databaseContainer() string {
 // PlanInput returns the complete input for a plan.
 func (w *Clusters) PlanInput(observed []planner.Observation) planner.Input {
 	in := w.OfflinePlanInputWith(w.PartialInput)
-	in.Observed, in.Now, in.GoesBack = observed, w.Now(), w.RollbackFrom != ""
+	in.Observed, in.Now, in.IsRollback = observed, w.Now(), w.RollbackFrom != ""
 	if in.Evidence[evidence.Replication].Status == evidence.NotQueried {
 		in = w.withCachedReplicationRules(in)
 	}
@@ -277,12 +277,12 @@ func (w *Clusters) enginePorts(dnsServer dnsservers.Client, lease leaseOptions) 
 	leases := leasesPort{w, lease}
 	return rollout.Ports{
 		Observer: observerPort{w}, Objects: objectsPort{w}, StatefulSets: statefulSetsPort{w}, Pods: PodsPort{w},
-		Records: stateConfigMapPort{w}, Leases: leases, Fence: fencePort{leases}, Evictions: evictionsPort{w}, Authority: dnsServer,
-		Credentials: dnsCredentialsPort{w}, Certificates: NewCertificateIssuer(w), Files: NewCertificateIssuer(w),
-		HandingOn: NewCertificateIssuer(w), NewNames: dnsServer,
-		Faults: faultsPort{w, &sync.Map{}}, Removal: objectDeletionPort{w}, MemberLists: memberListsPort{w}, Now: w.Now,
-		Volumes: volumesPort{w}, Disposal: volumesPort{w}, Withdrawal: clusterRemovalPort{w}, Resizing: pvcExpansionPort{w},
-		Own: NewCertificateIssuer(w), Retention: volumesPort{w}, Deletions: objectDeletionPort{w}, Attacher: volumesPort{w},
+		State: stateConfigMapPort{w}, Leases: leases, Fence: fencePort{leases}, Evictions: evictionsPort{w}, DNS: dnsServer,
+		Credentials: dnsCredentialsPort{w}, Certificates: NewCertificateIssuer(w), MountedCertificates: NewCertificateIssuer(w),
+		Distributor: NewCertificateIssuer(w), DNSNames: dnsServer,
+		Faults: faultsPort{w, &sync.Map{}}, Destroyer: objectDeletionPort{w}, MemberLists: memberListsPort{w}, Now: w.Now,
+		Volumes: volumesPort{w}, Discarder: volumesPort{w}, Cleaner: clusterRemovalPort{w}, Expander: pvcExpansionPort{w},
+		UserCertificates: NewCertificateIssuer(w), Retention: volumesPort{w}, Deletions: objectDeletionPort{w}, Attacher: volumesPort{w},
 		Workspaces: w.newWorkspacesPort(), Services: loadBalancersPort{w}, Hairpin: loadBalancersPort{w},
 		Secrets: profilePort{w}, Images: profilePort{w}, Strategies: statefulSetsPort{w}, Proxies: proxiesPort{w},
 		Imports: w.NewImporter(), Webhooks: webhookPort{w}, Lender: leases, Accounts: accountsPort{w},

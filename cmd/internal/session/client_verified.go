@@ -184,7 +184,7 @@ func (r *VerifiedClusters) refreshStateConfigMaps(ctx context.Context) {
 	r.mu.Unlock()
 	var group gosync.WaitGroup
 	for _, o := range known {
-		if cluster := r.w.ByName[o.Cluster]; o.State.Record.Exists && cluster != nil {
+		if cluster := r.w.ByName[o.Cluster]; o.State.Stored.Exists && cluster != nil {
 			group.Go(func() { r.refreshStateConfigMap(ctx, o.Cluster, cluster) })
 		}
 	}
@@ -202,6 +202,6 @@ func (r *VerifiedClusters) refreshStateConfigMap(ctx context.Context, name strin
 	defer r.mu.Unlock()
 	if at := slices.IndexFunc(r.verified, func(k planner.Observation) bool { return k.Cluster == name }); at >= 0 {
 		r.verified = slices.Clone(r.verified)
-		r.verified[at].State.Record = record
+		r.verified[at].State.Stored = record
 	}
 }

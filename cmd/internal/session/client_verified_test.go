@@ -25,7 +25,7 @@ func TestReturningClusterIsVerifiedWithoutStateConfigMap(t *testing.T) {
 	}
 	reachable := func(name, uid string, recorded map[string]string) planner.Observation {
 		state := regions.ClusterState{Cluster: name, UID: uid}
-		state.Record.Clusters = recorded
+		state.Stored.Clusters = recorded
 		return planner.Observation{Cluster: name, State: state}
 	}
 	for what, test := range map[string]struct {

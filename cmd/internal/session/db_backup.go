@@ -22,20 +22,20 @@ func (w *Clusters) findLatestBackup(ctx context.Context, in planner.Input) (back
 	var err error
 	switch command := w.Topology.Spec.Rollout.BackupCommand; {
 	case len(command) > 0 && !w.AllowPrograms:
-		return planner.Backup{Unasked: command}
+		return planner.Backup{SkippedCommand: command}
 	case len(command) > 0:
-		backup.Ended, err = w.runBackupCommand(ctx, command)
+		backup.Finished, err = w.runBackupCommand(ctx, command)
 	case w.Profile.Snapshots != nil:
-		backup.Ended, err = w.recordedBackupTime(in.Observed)
+		backup.Finished, err = w.recordedBackupTime(in.Observed)
 	case in.ReadOnly:
 		return backup
 	default:
-		backup.Ended, err = w.collector().DatabaseBackupTime(ctx, in)
+		backup.Finished, err = w.collector().DatabaseBackupTime(ctx, in)
 		if isForbidden(err) && !w.AllowPrograms { // the user who plans may have fewer permissions than the one who applies
 			return planner.Backup{Forbidden: true}
 		}
 	}
-	if backup.Asked = true; err != nil {
+	if backup.WasQueried = true; err != nil {
 		backup.Problem = err.Error()
 	}
 	return backup

@@ -101,7 +101,7 @@ spec:
 // oneSurvivingCluster returns observations in which two of three clusters have lost everything except their PVCs.
 func oneSurvivingCluster() []planner.Observation {
 	survivor := regions.ClusterState{Cluster: "one", StatefulSets: []regions.StatefulSetState{{Name: "bank", Replicas: 3}}}
-	survivor.Record.Database.ClusterID = "known"
+	survivor.Stored.Database.ClusterID = "known"
 	for ordinal := range 3 {
 		survivor.Pods = append(survivor.Pods, regions.PodState{
 			ID: regions.ReplicaID{Cluster: "one", Pool: "bank", Ordinal: ordinal}, Phase: "Running",
@@ -110,7 +110,7 @@ func oneSurvivingCluster() []planner.Observation {
 	observed := []planner.Observation{{Cluster: "one", State: survivor}}
 	for _, name := range []string{"two", "three"} {
 		state := regions.ClusterState{
-			Cluster: name, Claims: []regions.PVCState{{Name: "data-bank-0"}, {Name: "data-bank-1"}, {Name: "data-bank-2"}},
+			Cluster: name, PVCs: []regions.PVCState{{Name: "data-bank-0"}, {Name: "data-bank-1"}, {Name: "data-bank-2"}},
 		}
 		observed = append(observed, planner.Observation{Cluster: name, State: state})
 	}
@@ -125,8 +125,8 @@ func TestQuorumIsQueriedOnEveryRunningReplica(t *testing.T) {
 	got := w.CollectEvidence(t.Context(), observed, evidence.Quorum).Quorum
 	assert.Equal(t, len(got), 3)
 	assert.DeepEqual(t, got[0], dboutput.QuorumStatus{Replica: observed[0].State.Pods[0].ID})
-	assert.Assert(t, !got[1].Serves && got[1].Problem != "" && !strings.Contains(got[1].Problem, "--execute"), "%+v", got[1])
-	assert.Assert(t, got[2].Serves, "%+v", got[2])
+	assert.Assert(t, !got[1].HasQuorumRead && got[1].Problem != "" && !strings.Contains(got[1].Problem, "--execute"), "%+v", got[1])
+	assert.Assert(t, got[2].HasQuorumRead, "%+v", got[2])
 
 	w.PartialInput.ReadOnly = true
 	assert.Equal(t, len(w.CollectEvidence(t.Context(), observed, evidence.Quorum).Quorum), 0, "a read-only plan ran commands")

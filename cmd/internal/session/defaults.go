@@ -76,7 +76,7 @@ func (d *Deployment) earlierDigests() (digests []string) {
 // has deferred stays deferred.
 func (w *Clusters) UseValuesOf(saved *planner.SavedPlan) error {
 	w.savedDeferral = saved.DefaultsDeferredBy()
-	return w.setInstalledValues(saved.Basis.Installed, w.savedDeferral)
+	return w.setInstalledValues(saved.Baseline.Installed, w.savedDeferral)
 }
 
 // setInstalledValues replaces the deployment instead of modifying it, because other goroutines may still use it.

@@ -59,7 +59,7 @@ func (w *Clusters) issueDNSTokens(ctx context.Context, cluster string, peers []s
 			if hasOwnAccounts {
 				scope.Holder = cluster
 			}
-			grants[i], errs[i] = w.ByName[peer].IssueToken(ctx, scope, w.Scopes[cluster].Authority.Watches[peer])
+			grants[i], errs[i] = w.ByName[peer].IssueToken(ctx, scope, w.Scopes[cluster].DNSServer.Watches[peer])
 			return nil
 		})
 	}

@@ -21,11 +21,11 @@ import (
 
 type staticDNSSource struct{ desired dns.DesiredZone }
 
-func (s staticDNSSource) Wanted([]string) (dns.DesiredZone, <-chan struct{}, error) {
+func (s staticDNSSource) DesiredRecords([]string) (dns.DesiredZone, <-chan struct{}, error) {
 	return s.desired, make(chan struct{}), nil
 }
 
-func (staticDNSSource) Silent(context.Context) []string { return nil }
+func (staticDNSSource) UnreachableClusters(context.Context) []string { return nil }
 
 type slowDNSZone struct {
 	*dnstest.Zone

@@ -28,7 +28,7 @@ func (w *Clusters) RevokeDNSCredentials(ctx context.Context, owner string, state
 	var group sync.WaitGroup
 	for i, s := range states {
 		group.Go(func() {
-			out[i] = RevocationResult{Cluster: s.Cluster, AccountDeleted: s.Authority != nil && s.Authority.Accounts[owner] != ""}
+			out[i] = RevocationResult{Cluster: s.Cluster, AccountDeleted: s.DNSServer != nil && s.DNSServer.Accounts[owner] != ""}
 			if err := w.revokeInCluster(ctx, s.Cluster, owner); err != nil {
 				out[i].Err = fmt.Errorf("cannot revoke the credentials of %s in %s: %w", owner, s.Cluster, err)
 			}

@@ -53,7 +53,7 @@ func (d *DrillMeasurement) startProbes(ctx context.Context, plan *planner.Plan,
 	d.Accounts = make([]drill.ProbeReport, len(d.endpoints))
 	d.startEndpointProbes(probeCtx, &group, d.Accounts)
 	for i, p := range d.Probes {
-		probers[i] = &drill.Prober{Interval: p.Interval, Timeout: p.Timeout, Ask: p.Check}
+		probers[i] = &drill.Prober{Interval: p.Interval, Timeout: p.Timeout, Probe: p.Check}
 		group.Go(func() { probers[i].Run(probeCtx) })
 	}
 	if d.Auditor != nil {
@@ -104,10 +104,10 @@ func (t *drillTimeRecorder) Event(e rollout.Event) {
 		t.run, t.times.Begun = e.Run, e.Time
 	case e.Type == rollout.EventFault: // the last one counts: a network partition may take two attempts
 		t.times.Struck = e.Time
-	case starts && t.stepTraits(e).BringsBack:
-		t.times.Ended = e.Time
-	case e.Type == rollout.EventStepDone && t.stepTraits(e).Whole:
-		t.times.Whole = e.Time
+	case starts && t.stepTraits(e).RestoresReplicas:
+		t.times.Reverted = e.Time
+	case e.Type == rollout.EventStepDone && t.stepTraits(e).LeavesReady:
+		t.times.AllRecovered = e.Time
 	}
 	t.RunListener.Event(e)
 }

@@ -28,7 +28,8 @@ const faultTTL = time.Minute
 func (p faultsPort) baseFault(cluster string) (*kube.Cluster, kube.Fault) {
 	scope := p.w.Scopes[cluster]
 	return p.w.ByName[cluster], kube.Fault{
-		Deployment: scope.Deployment, Namespace: scope.Namespace, Sets: scope.Pools, Image: p.w.Topology.Spec.Image, Lasts: faultTTL,
+		Deployment: scope.Deployment, Namespace: scope.Namespace, StatefulSets: scope.Pools, Image: p.w.Topology.Spec.Image,
+		Duration: faultTTL,
 	}
 }
 
@@ -113,7 +114,7 @@ func (p faultsPort) Renew(ctx context.Context, cluster string) error {
 	return c.RenewFault(ctx, f.Fault, p.w.Now().Sub(f.started))
 }
 
-func (p faultsPort) End(ctx context.Context, cluster string) error {
+func (p faultsPort) Revert(ctx context.Context, cluster string) error {
 	c, f := p.baseFault(cluster)
 	return c.EndFault(ctx, f)
 }

@@ -66,7 +66,7 @@ func (s *Session) PrepareRestoreDrill(ctx context.Context, d *Deployment, o Rest
 		return nil, failure.InvalidInput(err)
 	}
 	drill.Result = restoredrill.Result{
-		Who: s.CurrentUser(), Deployment: scope.Deployment, Cluster: replica.Cluster, Namespace: drill.copy.Scratch.NamespaceName(),
+		User: s.CurrentUser(), Deployment: scope.Deployment, Cluster: replica.Cluster, Namespace: drill.copy.Scratch.NamespaceName(),
 		Objectives: o.Objectives, Query: texts.SafeLine(o.Query),
 	}
 	drill.Result.Run, err = s.NewRunID()

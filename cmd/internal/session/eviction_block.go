@@ -61,7 +61,7 @@ func (e *Evictor) CheckBlock(ctx context.Context) error {
 	if err != nil || !local.FailsOpen {
 		return err
 	}
-	if err := e.Local.DryRunEvictionHold(ctx, e.localScope()); err != nil {
+	if err := e.Local.DryRunEvictionBlock(ctx, e.localScope()); err != nil {
 		return err
 	}
 	e.watchErrors.Range(func(_, failure any) bool { err = failure.(error); return false })
@@ -148,13 +148,13 @@ func (b *webhookBudget) auditEviction(ctx context.Context, cluster *kube.Cluster
 	}
 }
 
-func (b *webhookBudget) Hold(ctx context.Context, reason string) error {
-	_, err := b.Local.SetEvictionHold(ctx, b.localScope(), b.holder, reason, b.Session.Now)
+func (b *webhookBudget) Block(ctx context.Context, reason string) error {
+	_, err := b.Local.SetEvictionBlock(ctx, b.localScope(), b.holder, reason, b.Session.Now)
 	return err
 }
 
 func (b *webhookBudget) Release(ctx context.Context) error {
-	return b.Local.ReleaseEvictionHolds(ctx, b.localScope(), b.holder)
+	return b.Local.ReleaseEvictionBlocks(ctx, b.localScope(), b.holder)
 }
 
 func (b *webhookBudget) Lift(ctx context.Context, id regions.ReplicaID, uid string, holders ...string) error {
@@ -164,7 +164,7 @@ func (b *webhookBudget) Lift(ctx context.Context, id regions.ReplicaID, uid stri
 	if err != nil {
 		return err
 	}
-	if err = b.Local.ReleaseEvictionHolds(ctx, b.localScope(), holders...); err == nil {
+	if err = b.Local.ReleaseEvictionBlocks(ctx, b.localScope(), holders...); err == nil {
 		err = b.awaitBudget(ctx, id)
 	}
 	if err != nil {

@@ -87,7 +87,7 @@ func (s *Session) ListLocalRuns(deployment string) []string {
 }
 
 // CurrentUser returns the local user as user@host.
-func (s *Session) CurrentUser() string { return s.newRunRecord().Who }
+func (s *Session) CurrentUser() string { return s.newRunRecord().User }
 
 // newRunRecord returns a run record with the user, command and version.
 func (s *Session) newRunRecord() regions.RunRecord {
@@ -99,5 +99,5 @@ func (s *Session) newRunRecord() regions.RunRecord {
 	if err != nil {
 		host = "unknown host"
 	}
-	return regions.RunRecord{Who: name + "@" + host, Command: s.Command, Version: s.Version}
+	return regions.RunRecord{User: name + "@" + host, Command: s.Command, Version: s.Version}
 }

@@ -286,7 +286,7 @@ func TestPeerListChangesWithTheReplicas(t *testing.T) {
 	in = clusters.Observe(grown.OfflinePlanInput())
 	assert.Assert(t, planner.Build(in).Empty())
 	for _, o := range in.Observed {
-		assert.DeepEqual(t, o.State.Record.ReplicaIDs, regions.ReplicaIDRanges{}.With(grown.Topology.ReplicaIDRanges()))
+		assert.DeepEqual(t, o.State.Stored.ReplicaIDs, regions.ReplicaIDRanges{}.With(grown.Topology.ReplicaIDRanges()))
 	}
 }
 
@@ -330,10 +330,10 @@ func TestReplicaIDsAreNeverChangedOrReused(t *testing.T) {
 	}
 	recording := func(cluster string, base int) edit {
 		return func(s *regions.ClusterState) {
-			s.Record.ReplicaIDs = s.Record.ReplicaIDs.With(regions.ReplicaIDRanges{{Cluster: cluster, Pool: "db", Base: base, Count: 1}})
+			s.Stored.ReplicaIDs = s.Stored.ReplicaIDs.With(regions.ReplicaIDRanges{{Cluster: cluster, Pool: "db", Base: base, Count: 1}})
 		}
 	}
-	forget := func(s *regions.ClusterState) { s.Record.ReplicaIDs = nil }
+	forget := func(s *regions.ClusterState) { s.Stored.ReplicaIDs = nil }
 	for _, tt := range []struct {
 		name    string
 		desired *Deployment

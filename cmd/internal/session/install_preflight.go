@@ -179,7 +179,7 @@ func (w *Clusters) gatherClusterFacts(ctx context.Context, mode access.Mode, o p
 	}
 	w.addNetworkFacts(&site, cluster, o.State)
 	var err error
-	if site.Ground, err = w.readClusterResources(ctx, cluster); err != nil {
+	if site.Resources, err = w.readClusterResources(ctx, cluster); err != nil {
 		return site, err
 	}
 	if site.Trials, err = w.ByName[o.Cluster].DryRunWorkloadPods(ctx, w.Scopes[o.Cluster], w.Desired[o.Cluster]); err != nil {

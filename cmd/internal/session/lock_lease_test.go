@@ -33,7 +33,7 @@ func (a clusterLockFixture) toObservation(t *testing.T, cluster string) planner.
 	if err != nil {
 		t.Fatal(err)
 	}
-	out.State.Record = regions.StateConfigMap{Exists: true, Runs: runs}
+	out.State.Stored = regions.StateConfigMap{Exists: true, Runs: runs}
 	return out
 }
 

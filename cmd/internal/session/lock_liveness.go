@@ -85,7 +85,7 @@ func isFinishedInMajority(t *regions.Topology, observed []planner.Observation, r
 		if observed[i].Unreachable != "" || state.Lease != nil && state.Lease.Holder == run {
 			continue
 		}
-		known, _ := state.Record.Runs.List() // a corrupt state ConfigMap lists no runs
+		known, _ := state.Stored.Runs.List() // a corrupt state ConfigMap lists no runs
 		if slices.ContainsFunc(known, func(r regions.RunRecord) bool { return r.ID == run }) {
 			confirming = append(confirming, observed[i].Cluster)
 		}

@@ -18,7 +18,7 @@ import (
 // the request, if they suffice: one to pause, a majority to resume. Unreachable clusters are also reported as an error.
 func (s *Session) Pause(ctx context.Context, on bool) (recordedIn []string, err error) {
 	return s.updateRunControl(ctx, on, func(_ *Clusters, states []regions.ClusterState) (func(*regions.RunControl), error) {
-		pause := regions.Pause{On: on, By: s.newRunRecord().Who, At: s.Now().UTC()}
+		pause := regions.Pause{On: on, By: s.newRunRecord().User, At: s.Now().UTC()}
 		if last := regions.ActivePause(states); last != nil {
 			pause.At = regions.TimestampAfter(last.At, pause.At)
 		}
@@ -95,7 +95,7 @@ func (s *Session) updateRunControl(
 	}
 	var updated []string
 	for _, state := range states {
-		if !state.Record.Exists {
+		if !state.Stored.Exists {
 			err = errors.Join(err, failure.WithHint(failure.InvalidInput(fmt.Errorf("deployment %s is not installed in %s yet",
 				w.Topology.Metadata.Name, state.Cluster)),
 				"run `quorate apply` first"))

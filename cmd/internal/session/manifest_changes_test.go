@@ -75,7 +75,7 @@ func TestUpdateThatMovesDataIsRefused(t *testing.T) {
 				plan := planner.Build(in)
 				// The flag permits a move. It does not permit a mount that prevents a replica from being initialised.
 				assertRefusals(t, plan, lists.Filter(codes, func(code string) bool { return code == load.CodeMountInDataDirectory })...)
-				assert.DeepEqual(t, planner.Save(plan, in).Basis.OverrideFlags(), []string{"--skip-data-volume-checks"})
+				assert.DeepEqual(t, planner.Save(plan, in).Baseline.OverrideFlags(), []string{"--skip-data-volume-checks"})
 			})
 		}
 	}
@@ -117,7 +117,7 @@ func TestManifestFaultCannotSpreadToOtherClusters(t *testing.T) {
 	plan := planner.Build(in)
 	assertRefusals(t, plan, load.CodeUnsafeFlag)
 	assert.Equal(t, len(plan.Refusals), 2)
-	in.GoesBack = true // a rollback may restore a fault that ran before
+	in.IsRollback = true // a rollback may restore a fault that ran before
 	assertRefusals(t, planner.Build(in))
 }
 
@@ -337,7 +337,7 @@ func TestStoragePatchIsRefusedOnlyWhenNew(t *testing.T) {
 func TestRollbackOfExpansionReportsNoStorageOverride(t *testing.T) {
 	expanded := mustBuildDeployment(t, strings.Replace(topologyWithPatches("etcd"), "100Gi", "200Gi", 1))
 	in := simulateDeployed(t, expanded).Observe(mustBuildDeployment(t, topologyWithPatches("etcd")).OfflinePlanInput())
-	in.GoesBack = true
+	in.IsRollback = true
 	notes := strings.Join(planner.Build(in).Notes, "\n")
 	assert.Check(t, strings.Contains(notes, "200Gi") && !strings.Contains(notes, load.CodeStorageOverridden), notes)
 }

@@ -286,7 +286,7 @@ func TestSurvivalGoalIsNotClaimedWithoutSchedulingRules(t *testing.T) {
 		d, err := buildDeployment(t, topology)
 		assert.NilError(t, err)
 		assert.DeepEqual(t, planner.SchedulingGuaranteeOf(d.Topology, d.Desired), want)
-		assert.DeepEqual(t, installationPlan(d).Promise.Guaranteed, want)
+		assert.DeepEqual(t, installationPlan(d).Goal.Guaranteed, want)
 		if want != nil { // lowering the goal, as the hint suggests, avoids the refusal
 			d, err = buildDeployment(t, topology+fmt.Sprintf("  survive: {failure: %s, whileUpdating: %s}\n", want.Failure,
 				want.WhileUpdating))

@@ -138,7 +138,7 @@ func TestMonitorCachesExpensiveQueries(t *testing.T) {
 			return 0, rollout.ExecResult{}
 		})
 		for i := range d.observed {
-			d.observed[i].State.Record.Database.ClusterID = strings.TrimSpace(outputs["cluster_id"])
+			d.observed[i].State.Stored.Database.ClusterID = strings.TrimSpace(outputs["cluster_id"])
 		}
 		d.Topology.Spec.Survive.Failure, d.Topology.Spec.Survive.Voters = regions.FailureRegion, 3 // enables the placement query
 		const audited, perRound = "allow_unsafe_internals", 8
@@ -150,9 +150,9 @@ func TestMonitorCachesExpensiveQueries(t *testing.T) {
 
 		d.observed[1].State.Pods[0].Restarts++
 		outputs["ranges_no_leases"] = "ranges\n4\n"
-		assert.Equal(t, d.refresh(t, 1).Placing.Left, 4)
+		assert.Equal(t, d.refresh(t, 1).Placement.Left, 4)
 		outputs["ranges_no_leases"] = "ranges\n0\n"
-		assert.Equal(t, d.refresh(t, 1).Placing.Left, 0)
+		assert.Equal(t, d.refresh(t, 1).Placement.Left, 0)
 	})
 }
 

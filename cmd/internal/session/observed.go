@@ -153,7 +153,7 @@ func (w *Clusters) observeAllClusters(ctx context.Context, compare bool) ([]plan
 	if err != nil {
 		return nil, err
 	}
-	return planner.MajorityView(w.Topology, w.PartialInput.Without, out), nil
+	return planner.MajorityView(w.Topology, w.PartialInput.ExcludedRegions, out), nil
 }
 
 // observeClusters observes the named clusters in parallel. onResponse, if set, is called after each response, one call at a time.
@@ -239,7 +239,7 @@ func (w *Clusters) observeAndCompare(ctx context.Context, name string, compare b
 	scope := w.Scopes[name]
 	scope.AskZoneCopy = (compare || w.RunOptionalChecks) && !w.PartialInput.ReadOnly && w.Topology.Spec.Locality.Zone == "podLabel"
 	if compare {
-		scope.Wanted = func() []map[string]any { return w.waitForDesiredObjects(name) }
+		scope.Desired = func() []map[string]any { return w.waitForDesiredObjects(name) }
 	}
 	group.Go(func() {
 		if o.State, observeErr = w.readClusterState(ctx, cluster, scope); observeErr != nil {
@@ -248,7 +248,7 @@ func (w *Clusters) observeAndCompare(ctx context.Context, name string, compare b
 			}
 			return
 		}
-		if w.profileGuard.observe(name, o.State.Record); w.shouldQueryVoters(name, compare) {
+		if w.profileGuard.observe(name, o.State.Stored); w.shouldQueryVoters(name, compare) {
 			w.prefetchDatabaseSizes(ctx, o.State, compare)
 			w.queryReplicationRules(ctx, o.State)
 		}

@@ -149,11 +149,11 @@ func WithRestoreRegionsHint(err error, evacuated []string, then string) error {
 func (w *Clusters) ValidateExcludedRegions(observed []planner.Observation) error {
 	var problems *multierror.Error
 	reachable := planner.ReachableClusters(observed)
-	for _, region := range w.PartialInput.Without {
+	for _, region := range w.PartialInput.ExcludedRegions {
 		clusters := planner.ClustersInRegions(w.Topology, []string{region})
 		switch {
 		case len(clusters) == 0 && regions.WasRegionRecorded(planner.ReachableStates(observed), region, load.ParseRecorded):
-			w.PartialInput.Without = slices.DeleteFunc(slices.Clone(w.PartialInput.Without),
+			w.PartialInput.ExcludedRegions = slices.DeleteFunc(slices.Clone(w.PartialInput.ExcludedRegions),
 				func(name string) bool { return name == region })
 		case len(clusters) == 0:
 			problems = multierror.Append(problems, fmt.Errorf("--exclude-region %s: no such region in the topology", region))

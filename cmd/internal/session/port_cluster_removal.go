@@ -17,7 +17,7 @@ var _ rollout.ClusterCleaner = clusterRemovalPort{}
 
 type clusterRemovalPort struct{ w *Clusters }
 
-func (p clusterRemovalPort) EndAuthority(ctx context.Context, cluster string) ([]string, error) {
+func (p clusterRemovalPort) DeleteDNSServer(ctx context.Context, cluster string) ([]string, error) {
 	c, name := p.w.ByName[cluster], regions.CASecretName(p.w.Topology.Metadata.Name)
 	preserveCA := NewCertificateIssuer(p.w).PreserveCABeforeRemoval
 	if slices.Contains(p.w.PartialInput.CleanUp, cluster) {

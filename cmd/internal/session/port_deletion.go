@@ -19,12 +19,12 @@ var (
 
 type objectDeletionPort struct{ w *Clusters }
 
-func (p objectDeletionPort) End(ctx context.Context, cluster string, sts regions.StatefulSetState) error {
+func (p objectDeletionPort) DeleteStatefulSet(ctx context.Context, cluster string, sts regions.StatefulSetState) error {
 	c, scope := p.w.clientAndScope(cluster)
 	return toEngineError(c.DeleteStatefulSet(ctx, scope.Namespace, sts))
 }
 
-func (p objectDeletionPort) EraseClaim(ctx context.Context, cluster, name string) error {
+func (p objectDeletionPort) DeleteDataPVC(ctx context.Context, cluster, name string) error {
 	c, scope := p.w.clientAndScope(cluster)
 	return toEngineError(c.DeletePVC(ctx, scope.Namespace, name))
 }

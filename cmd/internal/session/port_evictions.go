@@ -9,7 +9,7 @@ import (
 
 type evictionsPort struct{ w *Clusters }
 
-func (p evictionsPort) Hold(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
+func (p evictionsPort) Block(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
 	c, scope := p.w.clientAndScope(cluster)
 	return c.BlockEvictions(ctx, scope, p.w.Now)
 }
@@ -25,12 +25,12 @@ type drainEvictionsPort struct {
 	replica regions.ReplicaID
 }
 
-func (p drainEvictionsPort) Hold(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
+func (p drainEvictionsPort) Block(ctx context.Context, cluster string) ([]regions.ReplicaID, error) {
 	c, scope := p.w.clientAndScope(cluster)
-	return c.SetEvictionHold(ctx, scope, drains.HolderDrain, "a node drain is evicting "+p.replica.String(), p.w.Now)
+	return c.SetEvictionBlock(ctx, scope, drains.HolderDrain, "a node drain is evicting "+p.replica.String(), p.w.Now)
 }
 
 func (p drainEvictionsPort) Release(ctx context.Context, cluster string) error {
 	c, scope := p.w.clientAndScope(cluster)
-	return c.ReleaseEvictionHolds(ctx, scope, drains.HolderDrain)
+	return c.ReleaseEvictionBlocks(ctx, scope, drains.HolderDrain)
 }

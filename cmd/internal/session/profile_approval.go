@@ -112,7 +112,7 @@ func (g *profileGuard) deniedClusters() []string {
 func (w *Clusters) ClustersWithoutProfileApproval(observed []planner.Observation) []string {
 	var out []string
 	for _, state := range planner.ReachableStates(observed) {
-		if len(state.Pods) > 0 && !state.Record.Profile.Approves(w.Topology.ProfileSource) {
+		if len(state.Pods) > 0 && !state.Stored.Profile.Approves(w.Topology.ProfileSource) {
 			out = append(out, state.Cluster)
 		}
 	}

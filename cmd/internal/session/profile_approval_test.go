@@ -155,7 +155,7 @@ func TestProfileCommandsRunOnlyWhereTheDigestIsRecorded(t *testing.T) {
 		Cluster: "outdated", StatefulSets: []regions.StatefulSetState{{Name: "db", Replicas: 1}},
 		Pods: []regions.PodState{{ID: regions.ReplicaID{Cluster: "outdated", Pool: "db"}, Phase: "Running", Ready: true}},
 	}
-	state.Record.Database.Installed = "run"
+	state.Stored.Database.Installed = "run"
 	observed := []planner.Observation{{Cluster: "outdated", State: state}}
 	status := g.CollectStatusEvidence(t.Context(), observed)
 	assert.Assert(t, status.IsHealthUnchecked() && len(status.HealthProblems) == 0, status.HealthProblems)

@@ -38,12 +38,12 @@ func (p volumesPort) Retain(ctx context.Context, cluster string, disk regions.Re
 	return toEngineError(c.RetainVolume(ctx, scope, disk))
 }
 
-func (p volumesPort) GiveUp(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
+func (p volumesPort) DeletePVC(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	c, scope := p.w.clientAndScope(cluster)
 	return toEngineError(c.DeleteReplicaPVC(ctx, scope, disk))
 }
 
-func (p volumesPort) Keep(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
+func (p volumesPort) BindRetainedPVC(ctx context.Context, cluster string, disk regions.RetainedVolumeRef) error {
 	c, scope := p.w.clientAndScope(cluster)
 	return toEngineError(c.RebindRetainedVolume(ctx, scope, disk))
 }

@@ -11,7 +11,7 @@ var _ rollout.VolumeExpander = pvcExpansionPort{}
 
 type pvcExpansionPort struct{ w *Clusters }
 
-func (p pvcExpansionPort) Grow(ctx context.Context, cluster string, pvc regions.PVCState, size string) error {
+func (p pvcExpansionPort) Expand(ctx context.Context, cluster string, pvc regions.PVCState, size string) error {
 	c, scope := p.w.clientAndScope(cluster)
 	return toEngineError(c.ExpandPVC(ctx, scope.Namespace, pvc, size))
 }

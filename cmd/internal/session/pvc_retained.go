@@ -90,7 +90,7 @@ func (s *Session) readRemovedCluster(ctx context.Context, w *Clusters, r regions
 	if state.UID != r.UID {
 		return nil, fmt.Errorf("context %s now points to a different cluster", texts.SafeValue(r.Context))
 	}
-	state.Record.Retained = state.Record.Retained.WithVolumes(r.Volumes)
+	state.Stored.Retained = state.Stored.Retained.WithVolumes(r.Volumes)
 	if err := c.FindRetainedVolumes(ctx, scope, &state); err != nil {
 		return nil, kube.WithoutClusterName(err)
 	}

@@ -40,11 +40,11 @@ func newClusterWithFakeKubelets(t *testing.T, nodes int, kubelet http.HandlerFun
 	}))
 	t.Cleanup(server.Close)
 	state := regions.ClusterState{Cluster: "one"}
-	state.Record.Database.ClusterID = "known"
+	state.Stored.Database.ClusterID = "known"
 	for n := range 2 * nodes {
 		id := regions.ReplicaID{Cluster: "one", Pool: "bank", Ordinal: n}
 		state.Pods = append(state.Pods, regions.PodState{ID: id, Phase: "Running", Ready: true, Node: fmt.Sprint("n", n/2)})
-		state.Claims = append(state.Claims, regions.PVCState{Name: "data-" + id.Pod()})
+		state.PVCs = append(state.PVCs, regions.PVCState{Name: "data-" + id.Pod()})
 	}
 	return newClustersForServer(t, server), []planner.Observation{{Cluster: "one", State: state}}, &requests
 }

@@ -32,11 +32,11 @@ func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 		AsksZoneCopy: d.Topology.Spec.Locality.Zone == "podLabel",
 		Secure:       d.Topology.MountsCertificates(), BringsCertificates: d.Topology.HasExternalCertificates(),
 		CertificatesIssued: d.certManagerFiles(), CertificatesHandedOn: regions.DistributesCertificates(d.Topology),
-		OwnCertificates: regions.HasRegionExpansion(d.Topology) && d.Topology.Spec.TLS.Mode == regions.TLSSecret,
-		KeepsCA:         d.Topology.IssuesCertificates() && slices.Contains(d.Topology.CAClusters(), c.Name),
-		Inside:          inClusterDNS, Others: others, Serves: !inClusterDNS && len(d.Topology.ExternalDNSServers()) == 0 ||
+		UsesUserCertificates: regions.HasRegionExpansion(d.Topology) && d.Topology.Spec.TLS.Mode == regions.TLSSecret,
+		KeepsCA:              d.Topology.IssuesCertificates() && slices.Contains(d.Topology.CAClusters(), c.Name),
+		Inside:               inClusterDNS, Others: others, ServesDNS: !inClusterDNS && len(d.Topology.ExternalDNSServers()) == 0 ||
 			len(d.Topology.RFC2136Publishers()) > 0,
-		ListsMembers: d.Topology.HasDynamicMembership(), Leaves: c.Leaves, Proxies: d.Topology.Spec.Endpoints != nil,
+		ListsMembers: d.Topology.HasDynamicMembership(), IsBeingRemoved: c.IsBeingRemoved, Proxies: d.Topology.Spec.Endpoints != nil,
 		Webhook:         d.Topology.Spec.EvictionWebhook != nil,
 		GeneratesSecret: len(d.Profile.GeneratedSecrets) > 0, ChecksImage: d.Profile.Upgrade.ImageCheck != nil,
 		ArchiveSecret: cmp.Or(d.Topology.Spec.Archive, &regions.Archive{}).Secret,
@@ -62,8 +62,8 @@ func withObservedState(target access.TargetCluster, o planner.Observation) acces
 		return target // with its namespace and state unknown, assume that all permissions are needed
 	}
 	target.CreatesNamespace = !o.State.NamespaceExists
-	target.Recorded = o.State.Record.Exists
-	target.Owned = o.State.Record.Inventory
+	target.Recorded = o.State.Stored.Exists
+	target.Owned = o.State.Stored.Inventory
 	target.LoadBalancers = target.LoadBalancers || len(o.State.LoadBalancers) > 0
 	return target
 }
@@ -78,7 +78,7 @@ func (w *Clusters) missingPermissions(ctx context.Context, plan *planner.Plan, o
 	pacer := newClusterPacer(runtime.GOMAXPROCS(0))
 	for i, o := range observed {
 		cluster, _ := topology.ClusterByName(o.Cluster)
-		if cluster.Leaves && (o.Unreachable != "" || o.State.IsEmpty()) {
+		if cluster.IsBeingRemoved && (o.Unreachable != "" || o.State.IsEmpty()) {
 			continue // the plan does nothing there
 		}
 		group.Go(func() {

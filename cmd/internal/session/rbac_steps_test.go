@@ -16,7 +16,7 @@ func withStateConfigMap(target access.TargetCluster) access.TargetCluster {
 func TestStepPermissionsMapToRBACModes(t *testing.T) {
 	t.Parallel()
 	for _, kind := range planner.AllTraits() {
-		if mode := access.Mode(kind.Rights); mode != "" && !slices.Contains(access.Modes(), mode) {
+		if mode := access.Mode(kind.RBACMode); mode != "" && !slices.Contains(access.Modes(), mode) {
 			t.Errorf("steps of kind %s need the permissions of mode %q, which does not exist", kind.Kind, mode)
 		}
 	}

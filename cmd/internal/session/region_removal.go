@@ -144,7 +144,7 @@ func (d *Deployment) withRemovedClusters(removed []regions.RemovedCluster) *Depl
 func (w *Clusters) newRemovedClusterScope(c regions.Cluster) kube.Scope {
 	scope := newClusterScope(w.Deployment, c, w.PartialInput.ReadOnly)
 	if w.Topology.InClusterDNSServer() != nil {
-		scope.Authority = &kube.DNSServerScope{Now: w.Now, Published: true}
+		scope.DNSServer = &kube.DNSServerScope{Now: w.Now, Published: true}
 	}
 	return scope
 }

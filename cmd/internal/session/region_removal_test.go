@@ -44,7 +44,7 @@ func newClustersWithRemovedRegion(t *testing.T) (*Clusters, []planner.Observatio
 	var observed []planner.Observation
 	for _, name := range w.ClusterNames() {
 		observed = append(observed, planner.Observation{Cluster: name, State: regions.ClusterState{
-			Cluster: name, UID: name, Record: regions.StateConfigMap{
+			Cluster: name, UID: name, Stored: regions.StateConfigMap{
 				Exists: true, Topologies: topologies, Clusters: map[string]string{"use1": "use1", "usw1": "usw1", "euw1": "euw1"},
 			},
 		}})
@@ -73,7 +73,7 @@ func TestRemovedClusterWithoutContextIsUnreachable(t *testing.T) {
 	assert.NilError(t, err)
 
 	for i := range remaining {
-		remaining[i].State.Record.ForgetCluster("euw1")
+		remaining[i].State.Stored.ForgetCluster("euw1")
 	}
 	unfreeze := w.removedClusters.freeze()
 	_, err = w.observeRemovedClusters(t.Context(), remaining)
@@ -82,9 +82,10 @@ func TestRemovedClusterWithoutContextIsUnreachable(t *testing.T) {
 	observed, err = w.observeRemovedClusters(t.Context(), remaining)
 	assert.Assert(t, err == nil && len(observed) == 2 && len(w.ClusterNames()) == 2 && len(w.ByName) == 2)
 
-	w.PartialInput.Without = []string{"europe-west1"}
-	assert.Assert(t, w.ValidateExcludedRegions(observed) == nil && len(w.PartialInput.Without) == 0, "the same command can be re-run")
-	w.PartialInput.Without = []string{"europe-west2"}
+	w.PartialInput.ExcludedRegions = []string{"europe-west1"}
+	assert.Assert(t, w.ValidateExcludedRegions(observed) == nil && len(w.PartialInput.ExcludedRegions) == 0,
+		"the same command can be re-run")
+	w.PartialInput.ExcludedRegions = []string{"europe-west2"}
 	assert.Assert(t, w.ValidateExcludedRegions(observed) != nil)
 }
 
@@ -101,7 +102,7 @@ func TestDocumentedPermissionsSufficeForClusterRemoval(t *testing.T) {
 		for _, object := range target.Objects {
 			target.Owned = append(target.Owned, planner.RefOf(object))
 		}
-		target.Objects, target.Leaves, target.KeepsCA = nil, true, false
+		target.Objects, target.IsBeingRemoved, target.KeepsCA = nil, true, false
 		needs := access.Requirements(access.Apply, target)
 		assert.Assert(t, slices.ContainsFunc(needs, func(n access.Requirement) bool {
 			return n.Verb == "delete" &&

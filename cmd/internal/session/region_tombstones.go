@@ -66,7 +66,7 @@ func (w *Clusters) declaredClusterNames() []string {
 
 // areAllTombstoned reports whether the clusters that have responded list a tombstone for each of the pending ones.
 func areAllTombstoned(pending []string, responded []planner.Observation) bool {
-	if !slices.ContainsFunc(responded, func(o planner.Observation) bool { return len(o.State.Record.Tombstones) > 0 }) {
+	if !slices.ContainsFunc(responded, func(o planner.Observation) bool { return len(o.State.Stored.Tombstones) > 0 }) {
 		return false // the usual case, checked after every response
 	}
 	tombstones := regions.RecordedTombstones(planner.ReachableStates(responded))
@@ -116,7 +116,7 @@ func (w *Clusters) ExcludeTombstonedClusters(ctx context.Context) {
 		go func() {
 			record, _ := c.ReadState(ctx, scope.Namespace, deployment) // an empty record has no vote
 			answers <- planner.Observation{Cluster: name, State: regions.ClusterState{
-				Cluster: name, Namespace: scope.Namespace, UID: record.Clusters[name], Record: record,
+				Cluster: name, Namespace: scope.Namespace, UID: record.Clusters[name], Stored: record,
 			}}
 		}()
 	}
@@ -283,7 +283,7 @@ func (w *Clusters) withClustersToCleanUp(plan *planner.Plan, observed []planner.
 	var added []regions.RemovedCluster
 	for _, c := range w.PartialInput.ClustersToCleanUp() {
 		observed, added = append(slices.Clone(observed), c.Observed), append(added,
-			c.AsRemovedCluster(c.Observed.State.Record, load.ParseRecorded))
+			c.AsRemovedCluster(c.Observed.State.Stored, load.ParseRecorded))
 	}
 	return regions.WithRemovedClusters(w.Topology, added), observed
 }

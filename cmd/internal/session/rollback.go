@@ -36,7 +36,7 @@ func (s *Session) PrepareRollback(
 			"RUN`. "+
 			"Alternatively, restore the previous values in the topology and run `quorate apply`"))
 	}
-	if target.Doubt != "" {
+	if target.Unconfirmed != "" {
 		err = confirmMinorityRun(target)
 	}
 	if err != nil {
@@ -64,8 +64,9 @@ func (s *Session) buildPreviousDeployment(current *Clusters, target regions.Roll
 		}
 	}
 	d, err := s.BuildDeployment(parsed)
-	if err == nil && referencesLocalFiles(parsed.Topology) && planner.RollbackDigest(d.Topology, d.Desired) != target.To.Sets &&
-		!slices.Contains(d.earlierDigests(), target.To.Sets) {
+	if err == nil && referencesLocalFiles(parsed.Topology) && planner.RollbackDigest(d.Topology,
+		d.Desired) != target.To.StatefulSetsDigest &&
+		!slices.Contains(d.earlierDigests(), target.To.StatefulSetsDigest) {
 		return nil, failure.WithHint(failure.InvalidInput(fmt.Errorf("files referenced by the topology have changed since run %s",
 			target.To.ID)),
 			"restore the files to their state at the time of that run (for example with git), then re-run the command")

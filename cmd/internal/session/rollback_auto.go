@@ -15,7 +15,7 @@ import (
 
 // votingClusters omits the clusters of excluded regions.
 func (w *Clusters) votingClusters() regions.StateQuorum {
-	return safety.VotingClusters(w.Topology, w.PartialInput.Without)
+	return safety.VotingClusters(w.Topology, w.PartialInput.ExcludedRegions)
 }
 
 // DescribeRun returns the plan with the options that the rollback policy depends on.
@@ -74,11 +74,11 @@ func (s *Session) ObserveForRollback(ctx context.Context, current *Clusters, tar
 		return nil, nil, err
 	}
 	return s.ConnectAndObserve(ctx, d, true, func(w *Clusters) {
-		w.RunOptions = RunOptions{RollbackFrom: target.Leaves}
+		w.RunOptions = RunOptions{RollbackFrom: target.Reverts}
 		w.stragglers = current.stragglers // so that a status waits for each cluster only once
 		w.PartialInput = planner.Input{
-			Again: true, ReadOnly: w.PartialInput.ReadOnly, ExpectNodes: w.PartialInput.ExpectNodes, Rebuilt: w.PartialInput.Rebuilt,
-			LeaveClaims: w.PartialInput.LeaveClaims, AllowRemoval: w.PartialInput.AllowRemoval,
+			Reapply: true, ReadOnly: w.PartialInput.ReadOnly, ExpectNodes: w.PartialInput.ExpectNodes, Rebuilt: w.PartialInput.Rebuilt,
+			KeepPVCNames: w.PartialInput.KeepPVCNames, AllowRemoval: w.PartialInput.AllowRemoval,
 			AssumeSafe: w.PartialInput.AssumeSafe, PromptsForRemoval: w.PartialInput.PromptsForRemoval,
 			SkipDataVolumeChecks: w.PartialInput.SkipDataVolumeChecks, AllowVotingChange: w.PartialInput.AllowVotingChange,
 			ExpectsOutage: w.PartialInput.ExpectsOutage, GitOpsSuspended: w.PartialInput.GitOpsSuspended,

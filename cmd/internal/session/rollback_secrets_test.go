@@ -33,8 +33,8 @@ func TestRollbackUsesCurrentSecretValues(t *testing.T) {
 	assert.NilError(t, err)
 	assert.Assert(t, hadSecrets && !strings.Contains(redacted, "hunter2"))
 	target := regions.RollbackTarget{Text: redacted, To: regions.KnownRun{RunRecord: regions.RunRecord{
-		ID:   "r1",
-		Sets: planner.StatefulSetsDigest(previous.Desired),
+		ID:                 "r1",
+		StatefulSetsDigest: planner.StatefulSetsDigest(previous.Desired),
 	}}}
 
 	topology, files = topologyWithSecretPatch("hunter3")
@@ -56,7 +56,7 @@ func TestRollbackUsesCurrentSecretValues(t *testing.T) {
 	current.topologyFile.Data = []byte(strings.ReplaceAll(topology, "password", "other")) // orphaned pods can still be adopted
 	rollback, err = (&Session{}).buildPreviousDeployment(&Clusters{Deployment: current}, current.restoreSecretValuesIfPresent(target))
 	assert.NilError(t, err)
-	assert.Equal(t, planner.StatefulSetsDigest(rollback.Desired), target.To.Sets)
+	assert.Equal(t, planner.StatefulSetsDigest(rollback.Desired), target.To.StatefulSetsDigest)
 }
 
 // kustomize may quote a patch in its errors.

@@ -21,8 +21,8 @@ func TestRollbackSkipsClustersNotInCurrentTopology(t *testing.T) {
 	previous, err := buildDeployment(t, text)
 	assert.NilError(t, err)
 	target := regions.RollbackTarget{Text: text, To: regions.KnownRun{RunRecord: regions.RunRecord{
-		ID:   "r1",
-		Sets: planner.StatefulSetsDigest(previous.Desired),
+		ID:                 "r1",
+		StatefulSetsDigest: planner.StatefulSetsDigest(previous.Desired),
 	}}}
 	rollback, err := (&Session{}).buildPreviousDeployment(&Clusters{Deployment: current}, target)
 	assert.NilError(t, err)

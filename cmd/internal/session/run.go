@@ -24,8 +24,8 @@ const leaseTTL = 30 * time.Second
 // RunListener receives the events of a run.
 type RunListener interface {
 	Event(e rollout.Event)
-	// End receives the run's result.
-	End(err error)
+	// Finish receives the run's result.
+	Finish(err error)
 	// Close is always called.
 	Close()
 }
@@ -86,14 +86,15 @@ func (s *Session) RunPlan(
 		Run: run, By: record, TopologyText: text, Changes: planner.IntendedChanges(w.PlanInput(observed), plan),
 		Topology: w.Topology, Profile: w.PlanInput(observed).EffectiveProfile(), Desired: w.Desired,
 		Slots: planner.SeedReplicas(w.PlanInput(observed)), Templates: planner.PlannedTemplates(w.PlanInput(observed)),
-		Former: w.PartialInput.Former, Stop: stop,
+		PreviousTemplates: w.PartialInput.PreviousTemplates, Stop: stop,
 		LeaseTTL: leaseTTL,
 		Term:     w.PlanInput(observed).LockTerm(), Trusted: planner.UnrecordedTrustBundles(w.PlanInput(observed)),
-		GoesOn: w.CanContinueWithout, ByHand: w.RequiresRerun, CheckTestWrite: w.Drill.checkTestWrite, Owner: s.Owner,
+		CanContinueWithout: w.CanContinueWithout, IsContinuedManually: w.RequiresRerun, CheckTestWrite: w.Drill.checkTestWrite,
+		Owner:         s.Owner,
 		SkipPreflight: s.skipsPreflight || s.SkipsRepositoryCheck,
 	}
 	err = rollout.Run(ctx, ports, work, plan)
-	listener.End(err)
+	listener.Finish(err)
 	notifications.reportOutcome(err)
 	return err
 }
@@ -107,9 +108,9 @@ func (s *Session) prepareRunRecord(w *Clusters, plan *planner.Plan) (record regi
 		return record, "", fmt.Errorf("cannot prepare the topology for the run history: %w", err)
 	}
 	record = s.newRunRecord()
-	record.Topology, record.TakesBack = regions.TopologyID(topology), w.RollbackFrom
-	record.Sets = planner.RollbackDigest(w.Topology, w.Desired)
-	record.Untried = !plan.RollsOutTemplates()
+	record.Topology, record.Reverts = regions.TopologyID(topology), w.RollbackFrom
+	record.StatefulSetsDigest = planner.RollbackDigest(w.Topology, w.Desired)
+	record.IsIncomplete = !plan.RollsOutTemplates()
 	if w.AutoRollback != nil && w.AutoRollback.Err == nil {
 		record.Before = w.AutoRollback.Target.To.ID
 	}

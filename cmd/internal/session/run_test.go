@@ -16,7 +16,7 @@ func TestLeaseHolderInfoNamesCommandAndStartTime(t *testing.T) {
 func TestRunRecordNamesUserAndHost(t *testing.T) {
 	s := &Session{Command: "quorate scale", Version: "v1", Env: func(string) string { return "ana" }}
 	run := s.newRunRecord()
-	name, host, _ := strings.Cut(run.Who, "@")
+	name, host, _ := strings.Cut(run.User, "@")
 	if name == "" || host == "" || run.Command != "quorate scale" || run.Version != "v1" {
 		t.Errorf("got %+v", run)
 	}

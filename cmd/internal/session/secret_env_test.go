@@ -23,11 +23,11 @@ func TestBackupCommandRunsOnlyWhenAllowed(t *testing.T) {
 	w := &Clusters{Deployment: &Deployment{File: filepath.Join(dir, "topology.yaml"), Topology: &regions.Topology{}}}
 	w.Topology.Spec.Rollout.BackupCommand = []string{"./last"}
 	w.PartialInput.Backup = w.findLatestBackup(t.Context(), planner.Input{})
-	assert.DeepEqual(t, w.PartialInput.Backup, planner.Backup{Unasked: []string{"./last"}})
+	assert.DeepEqual(t, w.PartialInput.Backup, planner.Backup{SkippedCommand: []string{"./last"}})
 	w.PartialInput.Backup = planner.Backup{}
 	w.AllowPrograms = true
 	w.PartialInput.Backup = w.findLatestBackup(t.Context(), planner.Input{})
-	assert.DeepEqual(t, w.PartialInput.Backup, planner.Backup{Asked: true, Ended: time.Unix(1772420400, 0)})
+	assert.DeepEqual(t, w.PartialInput.Backup, planner.Backup{WasQueried: true, Finished: time.Unix(1772420400, 0)})
 }
 
 // External programs inherit the environment, such as cloud credentials, without quorate's own secrets. Only the notification command

@@ -18,7 +18,7 @@ func (w *Clusters) checkUserProvidedSecrets(ctx context.Context, observed []plan
 	var mu sync.Mutex
 	for _, id := range planner.ReplicasToCheckCertificates(in) {
 		group.Go(func() {
-			own := NewCertificateIssuer(w).Own(ctx, id)
+			own := NewCertificateIssuer(w).ReadUserCertificate(ctx, id)
 			mu.Lock()
 			defer mu.Unlock()
 			found.Certificates[id] = own
@@ -49,7 +49,7 @@ func (w *Clusters) checkUserProvidedSecrets(ctx context.Context, observed []plan
 		})
 	}
 	group.Wait()
-	w.PartialInput.OwnSecrets = found
+	w.PartialInput.UserSecrets = found
 }
 
 // currentAdvertisedHost returns the host name by which the database knows a replica. During a multi-region expansion, it is read from the

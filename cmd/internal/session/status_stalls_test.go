@@ -143,7 +143,7 @@ func TestStatusDoesNotCommit(t *testing.T) {
 				return primary.exec(ctx, id, argv, next)
 			}
 			reports := w.CollectStatusEvidence(t.Context(), observed).Reports
-			assert.Check(t, unready < 2 || reports[2].Serves == (primary == nil))
+			assert.Check(t, unready < 2 || reports[2].HasQuorumRead == (primary == nil))
 		}
 	}
 }

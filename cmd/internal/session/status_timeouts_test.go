@@ -224,7 +224,7 @@ func runningReplicas(thirdIsReady bool) []planner.Observation {
 		state := regions.ClusterState{Cluster: name, Pods: []regions.PodState{{
 			ID: regions.ReplicaID{Cluster: name, Pool: "bank"}, Phase: "Running", Ready: name != "three" || thirdIsReady,
 		}}}
-		state.Record.Database.ClusterID = "1"
+		state.Stored.Database.ClusterID = "1"
 		return planner.Observation{Cluster: name, State: state}
 	})
 }
@@ -259,8 +259,8 @@ func TestStatusStopsWaitingOnlyForLateReplicas(t *testing.T) {
 				group.Wait()
 				took := time.Since(start)
 				assert.Assert(t, test.atLeast <= took && took <= test.atMost, "took %s", took)
-				assert.Assert(t, reports[0].Serves && reports[1].Serves)
-				assert.Equal(t, reports[2].Serves, test.serves)
+				assert.Assert(t, reports[0].HasQuorumRead && reports[1].HasQuorumRead)
+				assert.Equal(t, reports[2].HasQuorumRead, test.serves)
 				assert.Equal(t, reports[2].Unqueried, test.unqueried)
 			})
 		})
@@ -332,7 +332,7 @@ func TestQuotaUsageDoesNotWaitForTheMembersOfALostCluster(t *testing.T) {
 		// These fast responses must not shorten the timeout of the replica reports, which run the same command.
 		w.InterceptExec = fakeEtcd{latency: statusBudget}.exec
 		reports := w.CollectStatusEvidence(t.Context(), observed).Reports
-		assert.Equal(t, len(lists.Filter(reports, func(r regions.ReplicaReport) bool { return r.Serves })), 2, "%+v", reports)
+		assert.Equal(t, len(lists.Filter(reports, func(r regions.ReplicaReport) bool { return r.HasQuorumRead })), 2, "%+v", reports)
 	})
 }
 
@@ -349,7 +349,7 @@ func TestUnusedSizePrefetchDoesNotAffectTheNextRefresh(t *testing.T) {
 		w.stragglers.reset()
 		timers.Sleep(t.Context(), 2*timeout)
 		reports := w.CollectStatusEvidence(t.Context(), observed).Reports
-		assert.Equal(t, len(lists.Filter(reports, func(r regions.ReplicaReport) bool { return r.Serves })), 2, "%+v", reports)
+		assert.Equal(t, len(lists.Filter(reports, func(r regions.ReplicaReport) bool { return r.HasQuorumRead })), 2, "%+v", reports)
 	})
 }
 

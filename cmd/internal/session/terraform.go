@@ -47,7 +47,8 @@ func RefusalError(r planner.Refusal) error {
 
 // Ownership returns the clusters' votes on the owner.
 func (w *Clusters) Ownership(observed []planner.Observation) ownership.Clusters {
-	return ownership.Clusters{Topology: w.Topology, ExcludedRegions: w.PartialInput.Without, States: planner.ReachableStates(observed)}
+	return ownership.Clusters{Topology: w.Topology, ExcludedRegions: w.PartialInput.ExcludedRegions,
+		States: planner.ReachableStates(observed)}
 }
 
 // CheckOwner refuses a deployment that does not belong to Session.Owner, if that is set. A run repeats the check under the lock.
@@ -135,7 +136,7 @@ func (s *Session) ObserveForOwnedDestroy(ctx context.Context, d *Deployment) (*C
 	return w, observed, s.CheckOwner(w, observed)
 }
 
-func hasInventory(o planner.Observation) bool { return len(o.State.Record.Inventory) > 0 }
+func hasInventory(o planner.Observation) bool { return len(o.State.Stored.Inventory) > 0 }
 
 func explainMissingTopology(id terraform.Identity, observed []planner.Observation) error {
 	const manually = "run `quorate destroy` with the deployment's topology file, and then `terraform state rm module.NAME`"
@@ -195,14 +196,14 @@ func (s *Session) readStateConfigMaps(ctx context.Context, id terraform.Identity
 				kube.Options{Version: s.Version, Logger: s.Log})
 			if err == nil {
 				defer opened[name].CloseIdleConnections()
-				state.Record, err = opened[name].ReadState(ctx, state.Namespace, id.Name)
+				state.Stored, err = opened[name].ReadState(ctx, state.Namespace, id.Name)
 			}
-			if err == nil && len(state.Record.Inventory) == 0 {
+			if err == nil && len(state.Stored.Inventory) == 0 {
 				state, err = opened[name].Observe(ctx, kube.Scope{
 					Deployment: id.Name, Namespace: state.Namespace, Pools: append([]string{id.Name}, id.StatefulSets...), ReadOnly: true,
 				})
 			}
-			state.UID = state.Record.Clusters[name]
+			state.UID = state.Stored.Clusters[name]
 			if out[i] = (planner.Observation{Cluster: name, State: state}); err != nil {
 				out[i].Unreachable = kube.WithoutClusterName(err).Error()
 			}

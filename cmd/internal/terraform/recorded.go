@@ -62,7 +62,7 @@ func SharesLocation(t *regions.Topology, locations map[string]Location) bool {
 // memberStates returns the states of the clusters in which the deployment was applied, and that were not removed since.
 func memberStates(states []regions.ClusterState) []regions.ClusterState {
 	return lists.Filter(regions.RecordedTombstones(states).RemainingClusters(states), func(s regions.ClusterState) bool {
-		return len(s.Record.Clusters) > 0
+		return len(s.Stored.Clusters) > 0
 	})
 }
 
@@ -78,7 +78,7 @@ func (id Identity) RecordedTopology(states []regions.ClusterState) *regions.Topo
 	for _, region := range t.Spec.Regions {
 		for i := range region.Clusters {
 			c := &region.Clusters[i]
-			if c.Leaves = false; id.Clusters[c.Name].Context != "" {
+			if c.IsBeingRemoved = false; id.Clusters[c.Name].Context != "" {
 				c.Context = id.Clusters[c.Name].Context
 			}
 		}
@@ -88,7 +88,7 @@ func (id Identity) RecordedTopology(states []regions.ClusterState) *regions.Topo
 
 // newestAgreedText returns the text that is the first to reach a majority when all histories are read from their newest entries.
 func newestAgreedText(members []regions.ClusterState) string {
-	histories := lists.Map(members, func(s regions.ClusterState) []string { return s.Record.Topologies.Texts() })
+	histories := lists.Map(members, func(s regions.ClusterState) []string { return s.Stored.Topologies.Texts() })
 	votes := map[string]int{}
 	for depth := 0; slices.ContainsFunc(histories, func(h []string) bool { return depth < len(h) }); depth++ {
 		for _, h := range histories {

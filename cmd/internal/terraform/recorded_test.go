@@ -16,9 +16,9 @@ import (
 func recordedState(t *testing.T, name, members string, topologies ...string) regions.ClusterState {
 	t.Helper()
 	s := regions.ClusterState{Cluster: name, UID: name, Namespace: "bank"}
-	s.Record.Clusters = map[string]string{}
+	s.Stored.Clusters = map[string]string{}
 	for _, member := range members {
-		s.Record.Clusters[string(member)] = string(member)
+		s.Stored.Clusters[string(member)] = string(member)
 	}
 	for _, clusters := range topologies {
 		text := []byte("apiVersion: quorate.dev/v1alpha1\nkind: Topology\nmetadata: {name: bank}\nspec:\n  profile: ./absent\n  regions:\n")
@@ -26,7 +26,7 @@ func recordedState(t *testing.T, name, members string, topologies ...string) reg
 			text = fmt.Appendf(text, "    - {name: %c, clusters: [{name: %c, replicas: 1}]}\n", c, c)
 		}
 		var err error
-		s.Record.Topologies, err = s.Record.Topologies.WithTopology(string(text))
+		s.Stored.Topologies, err = s.Stored.Topologies.WithTopology(string(text))
 		assert.NilError(t, err)
 	}
 	return s
@@ -39,10 +39,10 @@ func TestRecordedTopology(t *testing.T) {
 	b, c := recordedState(t, "b", "abc", "abc"), recordedState(t, "c", "abc", "abc")
 	recovered, grown := recordedState(t, "a", "a", "abc"), recordedState(t, "a", "ade", "abc", "ade")
 	for _, lost := range []string{"b", "c"} {
-		recovered.Record.Tombstones = append(recovered.Record.Tombstones,
+		recovered.Stored.Tombstones = append(recovered.Stored.Tombstones,
 			regions.Tombstone{Name: lost, Region: lost, Context: lost, Namespace: "bank", UID: lost})
 	}
-	grown.Record.Tombstones = recovered.Record.Tombstones
+	grown.Stored.Tombstones = recovered.Stored.Tombstones
 	for name, test := range map[string]struct {
 		states states
 		want   string

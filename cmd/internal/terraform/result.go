@@ -86,7 +86,7 @@ func LiveState(plan *planner.Plan) map[string]string {
 	// A refusal may name a generated Secret, including an earlier one that is no longer in the overlays.
 	refused := lists.Map(plan.Refusals, func(r planner.Refusal) string { return maskNameHashes(r.Message) })
 	return map[string]string{
-		"needs_change": needsChange, "survives": string(plan.Promise.Now.LargestTolerated()), "silent": strings.Join(unreachable, ","),
-		"refused": strings.Join(refused, "; "), "summary": plan.SummaryLine(), "conditional": strconv.FormatBool(plan.Promise.Conditional),
+		"needs_change": needsChange, "survives": string(plan.Goal.Now.LargestTolerated()), "silent": strings.Join(unreachable, ","),
+		"refused": strings.Join(refused, "; "), "summary": plan.SummaryLine(), "conditional": strconv.FormatBool(plan.Goal.Conditional),
 	}
 }

@@ -36,7 +36,7 @@ func components() []component {
 		kind: DNSServer, name: "DNS server",
 		isEnabled: func(t *regions.Topology) bool { return t.InClusterDNSServer() != nil },
 		state: func(s regions.ClusterState) (*regions.DNSServerState, bool) {
-			return s.Authority, !slices.Contains(s.NotLooked, regions.UnreadDNSCredentials)
+			return s.DNSServer, !slices.Contains(s.Forbidden, regions.UnreadDNSCredentials)
 		},
 	}, {
 		kind: EvictionWebhook, name: "eviction webhook", accountsInOverlay: true,
@@ -108,7 +108,7 @@ func (c component) listTokens(t *regions.Topology, states []regions.ClusterState
 	var asDNSServers []regions.ClusterState
 	for _, s := range states {
 		servers[s.Cluster], isReadable[s.Cluster] = c.state(s)
-		asDNSServers = append(asDNSServers, regions.ClusterState{Cluster: s.Cluster, Authority: servers[s.Cluster]})
+		asDNSServers = append(asDNSServers, regions.ClusterState{Cluster: s.Cluster, DNSServer: servers[s.Cluster]})
 	}
 	due := map[string][]string{}
 	for _, update := range planner.DNSCredentialsUpdates(t, asDNSServers) {

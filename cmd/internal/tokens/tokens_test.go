@@ -37,7 +37,7 @@ func newStates() (out []regions.ClusterState) {
 			return server
 		}
 		out = append(out, regions.ClusterState{
-			Cluster: name, Authority: new(newServer()), Webhook: &regions.EvictionWebhookState{Server: newServer()},
+			Cluster: name, DNSServer: new(newServer()), Webhook: &regions.EvictionWebhookState{Server: newServer()},
 		})
 	}
 	return out
@@ -56,7 +56,7 @@ func TestList(t *testing.T) {
 		"steady state": {dns: allKept, webhook: allKept},
 		"one of each kind is due": {
 			edit: func(s []regions.ClusterState) {
-				s[0].Authority.Credentials[0].Due, s[2].Webhook.Server.Credentials[1].Due = "expired", "expired"
+				s[0].DNSServer.Credentials[0].Due, s[2].Webhook.Server.Credentials[1].Due = "expired", "expired"
 			},
 			dns: []Action{due, kept, kept, kept, kept, kept}, webhook: []Action{kept, kept, kept, kept, kept, due},
 		},
@@ -71,13 +71,13 @@ func TestList(t *testing.T) {
 		},
 		"unreadable Secrets": {
 			edit: func(s []regions.ClusterState) {
-				s[0].NotLooked, s[1].Webhook.CredentialsUnknown = []string{regions.UnreadDNSCredentials}, true
+				s[0].Forbidden, s[1].Webhook.CredentialsUnknown = []string{regions.UnreadDNSCredentials}, true
 			},
 			dns: []Action{denied, denied, kept, kept, kept, kept}, webhook: []Action{kept, kept, denied, denied, kept, kept},
 		},
 		"deleted ServiceAccounts": {
 			edit: func(s []regions.ClusterState) {
-				delete(s[1].Authority.Accounts, "a")
+				delete(s[1].DNSServer.Accounts, "a")
 				delete(s[1].Webhook.Server.Accounts, "a")
 			},
 			dns: []Action{due, kept, kept, kept, kept, kept}, webhook: []Action{absent, kept, kept, kept, kept, kept},

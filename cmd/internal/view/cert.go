@@ -115,7 +115,7 @@ func newCertificateStatus(t *regions.Topology, states []regions.ClusterState) *C
 		return nil
 	}
 	out := &CertificateStatus{
-		Cluster: first.Cluster, Expires: first.At.UTC(), ExpiringCA: first.Authority, PendingSince: pendingSince,
+		Cluster: first.Cluster, Expires: first.At.UTC(), ExpiringCA: first.CA, PendingSince: pendingSince,
 		Warning: planner.CAAutoRenewalWarning(t, states), advice: "run `quorate apply` to renew them",
 	}
 	switch {
@@ -123,11 +123,11 @@ func newCertificateStatus(t *regions.Topology, states []regions.ClusterState) *C
 		out.advice = "cert-manager renewed them on " + pendingSince.Format(time.DateOnly) + "; run `quorate certs renew` to distribute " +
 			"the " +
 			"new certificates"
-	case !t.IssuesCertificates() && first.Authority != "":
+	case !t.IssuesCertificates() && first.CA != "":
 		out.advice = planner.ReissueCertificatesHint(t, first.Cluster)
 	case !t.IssuesCertificates():
 		out.advice = "renew them, then run `quorate apply` to load them into the replicas"
-	case first.Authority != "":
+	case first.CA != "":
 		out.advice = "rotate the CA with `quorate certs rotate --ca`"
 	}
 	return out

@@ -89,13 +89,13 @@ func describeDNSFailureCounts(answers, locations int) string {
 
 func formatDNSVerifyCell(s Style, r matrix.Row, column string) string {
 	cell, queried := r.Cells[column]
-	text := fmt.Sprintf("%d/%d", cell.Right, cell.Asked)
+	text := fmt.Sprintf("%d/%d", cell.Correct, cell.Queried)
 	switch {
 	case !queried:
 		return s.colourise(ansiFaint, "-")
 	case r.Problem != "":
 		return s.colourise(ansiRed, "?")
-	case cell.Right < cell.Asked:
+	case cell.Correct < cell.Queried:
 		return s.colourise(ansiRed, text+" !")
 	}
 	return s.colourise(ansiGreen, text)

@@ -12,7 +12,7 @@ import (
 )
 
 func sampleDNSVerifyResult() matrix.LookupReport {
-	all := func(right, queried int) matrix.Cell { return matrix.Cell{Right: right, Asked: queried} }
+	all := func(right, queried int) matrix.Cell { return matrix.Cell{Correct: right, Queried: queried} }
 	name := func(n string) string { return n + ".bank.example.com." }
 	return matrix.LookupReport{
 		Deployment: "bank", Zone: "bank.example.com", Columns: []string{"usw1", "use1", "regions", "SRV"},
@@ -85,7 +85,7 @@ func lastLine(text string) string {
 // Names that were not queried are not reported as correct.
 func TestDNSVerifySummary(t *testing.T) {
 	t.Parallel()
-	row := matrix.Row{From: "a", Cells: map[string]matrix.Cell{"use1": {Right: 1, Asked: 1}}}
+	row := matrix.Row{From: "a", Cells: map[string]matrix.Cell{"use1": {Correct: 1, Queried: 1}}}
 	var summaries strings.Builder
 	for _, c := range []struct {
 		name string
@@ -107,7 +107,7 @@ func TestDNSVerifyJSON(t *testing.T) {
 	t.Parallel()
 	d := sampleDNSVerifyResult()
 	d.Rows, d.Holes = d.Rows[1:2], d.Holes[:1]
-	d.Rows[0].Cells = map[string]matrix.Cell{"use1": {Asked: 4}}
+	d.Rows[0].Cells = map[string]matrix.Cell{"use1": {Queried: 4}}
 	const want = `{
   "format_version": "1.0",
   "right": false,

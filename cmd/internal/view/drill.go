@@ -95,10 +95,10 @@ func DescribeWriteLoss(w *drill.WriteAudit) string {
 
 // DescribeNoDowntime formats the resolution of a probe that observed no outage.
 func DescribeNoDowntime(a drill.ProbeReport) string {
-	if a.Blind > 0 && (a.Samples == 0 || a.Unseen == 0) {
+	if a.Skipped > 0 && (a.Samples == 0 || a.Resolution == 0) {
 		return "not measured"
 	}
-	return "none observed (resolution " + FormatUpperBound(a.Unseen) + ")"
+	return "none observed (resolution " + FormatUpperBound(a.Resolution) + ")"
 }
 
 // DescribeOutageDuration formats the measured bounds of an outage.

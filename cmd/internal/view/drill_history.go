@@ -18,7 +18,8 @@ func WriteDrillHistory(t OutputOptions, records []regions.DrillRecord, restores 
 			lost = fmt.Sprint(*d.WritesLost)
 		}
 		rows = append(rows, []string{
-			formatTableTime(d.Began), d.Drill, d.Lost, t.Style.paintVerdict(d.Verdict, d.Verdict), describeRecoveryTime(d), d.Aim.String(),
+			formatTableTime(d.Began), d.Drill, d.Lost, t.Style.paintVerdict(d.Verdict, d.Verdict), describeRecoveryTime(d),
+			d.Objective.String(),
 			lost, d.Run,
 		})
 	}

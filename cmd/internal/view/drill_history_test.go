@@ -29,7 +29,7 @@ func TestTrendIgnoresMeasurementNoise(t *testing.T) {
 
 func TestDowntimeBoundsAreRoundedOutwards(t *testing.T) {
 	t.Parallel()
-	assert.Equal(t, DescribeNoDowntime(drill.ProbeReport{Unseen: 2130 * time.Millisecond}), "none observed (resolution 2.2s)")
+	assert.Equal(t, DescribeNoDowntime(drill.ProbeReport{Resolution: 2130 * time.Millisecond}), "none observed (resolution 2.2s)")
 	assert.Equal(t, describeRecoveryTime(regions.DrillRecord{Least: 2190 * time.Millisecond, Most: 3010 * time.Millisecond}),
 		"2.1s to 3.1s")
 }

@@ -26,7 +26,7 @@ type RecordedRun struct {
 	ID           string    `json:"id"`
 	State        string    `json:"state"` // running | dead | done | failed | stopped | interrupted
 	Reason       string    `json:"reason,omitempty"`
-	Who          string    `json:"who"`
+	User         string    `json:"who"`
 	Command      string    `json:"command"`
 	Version      string    `json:"version,omitempty"` // quorate's version
 	Started      time.Time `json:"started"`
@@ -56,10 +56,11 @@ func NewHistory(deployment string, unreachable []string, runs []regions.KnownRun
 	out := History{FormatVersion: planner.FormatVersion, Deployment: deployment, Unreachable: unreachable, Runs: []RecordedRun{}}
 	for _, r := range runs {
 		run := RecordedRun{
-			ID: r.ID, State: r.State(), Reason: r.Reason, Who: r.Who, Command: r.Command, Version: r.Version,
-			Started: r.Started.UTC(), Ended: r.Ended.UTC(), LastProgress: r.Told.UTC(), Seconds: r.Elapsed(now).Seconds(),
-			Plan: r.Plan, Summary: r.Summary, Steps: r.Steps, Done: r.Done, Step: r.Step, Journal: journal(r.ID), MinorityNote: r.Doubt,
-			Changes: r.Changes,
+			ID: r.ID, State: r.State(), Reason: r.Reason, User: r.User, Command: r.Command, Version: r.Version,
+			Started: r.Started.UTC(), Ended: r.Ended.UTC(), LastProgress: r.Updated.UTC(), Seconds: r.Elapsed(now).Seconds(),
+			Plan: r.Plan, Summary: r.Summary, Steps: r.Steps, Done: r.Done, Step: r.Step, Journal: journal(r.ID),
+			MinorityNote: r.Unconfirmed,
+			Changes:      r.Changes,
 		}
 		if r.Outcome != regions.OutcomeDone && !r.Alive {
 			run.classifyChanges(r.Progress)
@@ -140,17 +141,17 @@ func (r RecordedRun) describeChangesAndUser() string {
 	if len(r.Changes) > 0 {
 		what = r.summariseChanges(maxChangesShown)
 	}
-	if r.Who == "" {
+	if r.User == "" {
 		return what
 	}
-	return strings.TrimSpace(what + " (by " + sanitizeValue(r.Who) + ")")
+	return strings.TrimSpace(what + " (by " + sanitizeValue(r.User) + ")")
 }
 
 // WriteDetails prints everything that is known about one run.
 func (r RecordedRun) WriteDetails(w io.Writer, style Style) {
 	style, w = style.verbatim(w)
 	fmt.Fprintf(w, "%s  %s\n", style.colourise(ansiBold, sanitizeValue(r.ID)), r.describeState(style, "(%d of %d steps)"))
-	started := fmt.Sprintf("%s by %s", r.Started.Format(time.DateTime+" UTC"), sanitizeValue(r.Who))
+	started := fmt.Sprintf("%s by %s", r.Started.Format(time.DateTime+" UTC"), sanitizeValue(r.User))
 	steps := fmt.Sprintf("%d of %d done", r.Done, r.Steps)
 	if r.Step != "" {
 		steps += "; last step started: " + sanitizeValue(r.Step)

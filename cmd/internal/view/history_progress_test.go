@@ -20,7 +20,7 @@ func TestHistoryOrderAndProgress(t *testing.T) {
 	planned := []regions.Change{version, storage, certificates, removal}
 	runOf := func(outcome regions.Outcome, recorded []regions.RunChanges) RecordedRun {
 		runs := []regions.KnownRun{{RunRecord: regions.RunRecord{ID: "run", Outcome: outcome}}}
-		regions.FillRunChanges([]regions.ClusterState{{Record: regions.StateConfigMap{Changes: recorded}}}, runs, load.ParseRecorded)
+		regions.FillRunChanges([]regions.ClusterState{{Stored: regions.StateConfigMap{Changes: recorded}}}, runs, load.ParseRecorded)
 		return NewHistory("bank", nil, runs, time.Time{}, func(string) string { return "" }).Runs[0]
 	}
 

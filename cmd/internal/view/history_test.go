@@ -20,7 +20,7 @@ func TestHistoryText(t *testing.T) {
 		began := now.Add(-time.Duration(hours) * time.Hour)
 		ended := began.Add(8*time.Minute + 12*time.Second)
 		return regions.KnownRun{Changes: changes, RunRecord: regions.RunRecord{
-			ID: began.Format("20060102T150405Z") + "-0a1b2c", Who: "ana@laptop", Command: command, Started: began, Told: ended,
+			ID: began.Format("20060102T150405Z") + "-0a1b2c", User: "ana@laptop", Command: command, Started: began, Updated: ended,
 			Ended: ended,
 			Steps: 34, Done: 12, Outcome: outcome,
 			Summary: "3 objects to update, 9 replicas to restart",

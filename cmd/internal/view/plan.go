@@ -40,7 +40,7 @@ func WritePlan(w io.Writer, s Style, p *planner.Plan) {
 	}
 	writePlanRefusals(w, s, p)
 	if len(p.UnreachableOrTerminating()) > 0 {
-		s.writeRestoreHint(w, p.RestorableRegions(), !p.Promise.InForce || p.Promise.Now.HasQuorum())
+		s.writeRestoreHint(w, p.RestorableRegions(), !p.Goal.Applies || p.Goal.Now.HasQuorum())
 	}
 	if !p.Empty() {
 		fmt.Fprintln(w)
@@ -84,12 +84,12 @@ func writePlanClusters(w io.Writer, s Style, p *planner.Plan) {
 		case c.Sandbox:
 			state += s.colourise(ansiFaint, "  sandbox")
 		}
-		if slices.ContainsFunc(p.Leavers, func(l planner.RemovedClusterView) bool { return l.Name == c.Name }) {
+		if slices.ContainsFunc(p.RemovedClusters, func(l planner.RemovedClusterView) bool { return l.Name == c.Name }) {
 			state += s.colourise(ansiYellow, "  to be removed")
 		}
 		rows = append(rows, []string{texts.SafeValue(c.Name), texts.SafeValue(c.Region), state})
 	}
-	for _, l := range p.Leavers {
+	for _, l := range p.RemovedClusters {
 		text := "to be removed; its objects are left in place"
 		if p.Recovery != nil {
 			text = "lost; to be removed"
@@ -222,15 +222,15 @@ func collectFollowUpSteps(steps []planner.Step, id string) followUpSteps {
 	var f followUpSteps
 	for _, s := range steps {
 		t := s.Traits()
-		if !strings.HasPrefix(s.ID, id+"/") || t.Beside == "" {
+		if !strings.HasPrefix(s.ID, id+"/") || t.InlineLabel == "" {
 			break
 		}
 		f.steps++
-		f.faultTolerance = s.Exposure
-		if t.Gate {
+		f.faultTolerance = s.FaultTolerance
+		if t.IsHealthCheck {
 			f.text += ", check health"
 		} else {
-			f.text += ", " + t.Beside
+			f.text += ", " + t.InlineLabel
 		}
 		if t.Soaks {
 			f.text += " " + s.Payload.Duration

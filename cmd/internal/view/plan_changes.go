@@ -73,7 +73,7 @@ func writePlanPVCExpansions(w io.Writer, s Style, steps []planner.Step) {
 	var order []string
 	clusters := map[string][]string{}
 	for _, step := range steps {
-		what := "PersistentVolumeClaim/" + texts.SafeValue(step.Payload.Claim) + " to " + texts.SafeValue(step.Payload.Size)
+		what := "PersistentVolumeClaim/" + texts.SafeValue(step.Payload.PVC) + " to " + texts.SafeValue(step.Payload.Size)
 		if clusters[what] == nil {
 			order = append(order, what)
 		}

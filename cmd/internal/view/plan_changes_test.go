@@ -20,7 +20,7 @@ func renderPlanText(p *planner.Plan) string {
 func TestPlanWithoutChanges(t *testing.T) {
 	t.Parallel()
 	p := samplePlan()
-	p.Steps, p.Objects, p.Summary, p.Promise.Now = nil, nil, planner.Summary{}, p.Promise.AtRest
+	p.Steps, p.Objects, p.Summary, p.Goal.Now = nil, nil, planner.Summary{}, p.Goal.SteadyState
 	golden.Assert(t, renderPlanText(p), "plan-no-changes.golden")
 	p.Clusters[1].Reachable, p.Clusters[1].Error = false, "connection refused"
 	assert.Check(t, strings.HasPrefix(renderPlanText(p), "No changes. "), renderPlanText(p))
@@ -31,8 +31,8 @@ func TestPlanWithUnmetGoal(t *testing.T) {
 	t.Parallel()
 	p := samplePlan()
 	p.Steps = nil
-	p.Promise = planner.SurvivalGoal{
-		Failure: regions.FailureNode, WhileUpdating: regions.FailureNone, InForce: true, Basis: "live",
+	p.Goal = planner.SurvivalGoal{
+		Failure: regions.FailureNode, WhileUpdating: regions.FailureNone, Applies: true, Source: "live",
 		Guaranteed: &planner.SchedulingGuarantee{Failure: regions.FailureNone, WhileUpdating: regions.FailureNone},
 	}
 	var out strings.Builder

@@ -28,7 +28,7 @@ func countSteps(p *planner.Plan, skipped map[string]bool) stepCounts {
 			continue
 		}
 		t.credentials += len(step.Payload.Peers)
-		if step.Traits().News == regions.ChangeReplaced && len(step.Payload.Targets) > 0 {
+		if step.Traits().HistoryChange == regions.ChangeReplaced && len(step.Payload.Targets) > 0 {
 			replaced[step.Payload.Targets[0]] = true // a replacement takes several steps
 		} else {
 			t.addStep(step)
@@ -49,7 +49,7 @@ func (t *stepCounts) addStep(step planner.Step) {
 		t.expanded++
 	case recreatesStatefulSet(step):
 		t.recreated++
-	case traits.News == regions.ChangeDrilled:
+	case traits.HistoryChange == regions.ChangeDrilled:
 		t.disrupted += n
 	case traits.Replicas == planner.EffectAdds:
 		t.started += countStartedReplicas(step)

@@ -32,7 +32,7 @@ func RunEstimateLines(o *planner.RunEstimate) []RunEstimateLine {
 func WriteRunEstimate(w io.Writer, s Style, p *planner.Plan) {
 	const column = len("Duration:  ")
 	last := ""
-	for _, line := range RunEstimateLines(p.Outlook) {
+	for _, line := range RunEstimateLines(p.Estimate) {
 		label := line.Label + ":"
 		if label == last {
 			label = ""

@@ -39,7 +39,7 @@ func TestRunEstimateShowsDurationWaitsAndUndo(t *testing.T) {
 			{Undo: planner.Undo{Command: "quorate apply", First: "restore the previous values in the topology"}},
 			{},
 		} {
-			WriteRunEstimate(&out, Style{Width: width}, &planner.Plan{Outlook: &o})
+			WriteRunEstimate(&out, Style{Width: width}, &planner.Plan{Estimate: &o})
 			fmt.Fprintln(&out)
 		}
 	}
@@ -48,7 +48,7 @@ func TestRunEstimateShowsDurationWaitsAndUndo(t *testing.T) {
 
 // This covers every combination of fault tolerance during and after a step.
 func TestStepFaultToleranceText(t *testing.T) {
-	none := &regions.FaultTolerance{Slack: -1}
+	none := &regions.FaultTolerance{QuorumMargin: -1}
 	all := []*regions.FaultTolerance{none}
 	survives := map[regions.Failure]bool{}
 	all = append(all, &regions.FaultTolerance{})
@@ -58,12 +58,12 @@ func TestStepFaultToleranceText(t *testing.T) {
 		for k := range survives {
 			copied[k] = true
 		}
-		all = append(all, &regions.FaultTolerance{Survives: copied, Slack: len(copied)})
+		all = append(all, &regions.FaultTolerance{Survives: copied, QuorumMargin: len(copied)})
 	}
 	var out strings.Builder
 	for _, during := range all {
 		for _, after := range append([]*regions.FaultTolerance{nil}, all...) {
-			if after == nil || after.Slack >= during.Slack {
+			if after == nil || after.QuorumMargin >= during.QuorumMargin {
 				fmt.Fprintln(&out, Style{}.describeToleratedFailure(during, after))
 			}
 		}
@@ -75,7 +75,8 @@ func TestStepFaultToleranceText(t *testing.T) {
 func TestPlanFitsTheTerminal(t *testing.T) {
 	p := samplePlan()
 	p.Steps = append([]planner.Step{
-		{ID: "gate", Kind: planner.KindHealthCheck, Summary: "Check database health in all clusters", Exposure: p.Steps[1].Exposure},
+		{ID: "gate", Kind: planner.KindHealthCheck, Summary: "Check database health in all clusters",
+			FaultTolerance: p.Steps[1].FaultTolerance},
 	}, p.Steps...)
 	p.Settings = []planner.SettingChange{
 		{Name: "server.shutdown.drain_wait", Before: "0s", After: "10s", Unless: true},
@@ -83,7 +84,7 @@ func TestPlanFitsTheTerminal(t *testing.T) {
 		{Name: "cluster.preserve_downgrade_option", After: "25.4"},
 		{Name: "cluster.preserve_downgrade_option", Before: "25.4"},
 	}
-	p.Outlook = &planner.RunEstimate{
+	p.Estimate = &planner.RunEstimate{
 		Length: planner.DurationEstimate{Seconds: 545, Start: 40, Seen: true}, Undo: planner.Undo{Command: "quorate rollback"},
 	}
 	for _, width := range []int{80, 160} {

@@ -101,11 +101,11 @@ func assertRemovalHealthEvents(t *testing.T, simulator *simulator.Simulator, in 
 	assert.Equal(t, countLeaving(rollout.InitialHealth(in, plan)), plan.Summary.Removed)
 	last := snapshots[len(snapshots)-1]
 	assert.Equal(t, len(last.Replicas), len(in.Topology.Replicas()))
-	assert.Assert(t, last.Exposure.Survives[regions.FailureRegion], last.Exposure)
+	assert.Assert(t, last.FaultTolerance.Survives[regions.FailureRegion], last.FaultTolerance)
 	for _, h := range snapshots {
-		assert.Assert(t, h.Unsure || h.Exposure.HasQuorum(), "%+v", h)
-		if countLeaving(h) > 0 && !h.Unsure && in.Profile.Members.RemoveTogether {
-			assert.Assert(t, h.Exposure.Survives[regions.FailureRegion], "%+v", h)
+		assert.Assert(t, h.IsUnknown || h.FaultTolerance.HasQuorum(), "%+v", h)
+		if countLeaving(h) > 0 && !h.IsUnknown && in.Profile.Members.RemoveTogether {
+			assert.Assert(t, h.FaultTolerance.Survives[regions.FailureRegion], "%+v", h)
 		}
 	}
 }

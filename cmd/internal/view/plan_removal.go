@@ -33,7 +33,7 @@ func DescribeRemoval(removal *planner.Removal) [][2]string {
 		facts = append(facts, [2]string{"Added by", fmt.Sprintf("run %s in %s (%s by %s, %s). If your topology file predates that run, "+
 			"this removal may be unintended", texts.SafeValue(added.Run), texts.SafeValue(added.Cluster),
 			texts.SafeValue(added.Command),
-			texts.SafeValue(added.Who), formatTableTime(added.Started)+" UTC")})
+			texts.SafeValue(added.User), formatTableTime(added.Started)+" UTC")})
 	}
 	return facts
 }
@@ -45,5 +45,5 @@ func formatFaultTolerance(e regions.FaultTolerance) string {
 	case e.LargestTolerated() == regions.FailureNone:
 		return "tolerates no failure"
 	}
-	return fmt.Sprintf("tolerates the loss of one %s (quorum margin %d)%s", e.LargestTolerated(), e.Slack, e.Condition())
+	return fmt.Sprintf("tolerates the loss of one %s (quorum margin %d)%s", e.LargestTolerated(), e.QuorumMargin, e.Condition())
 }

@@ -59,7 +59,7 @@ func emptyPlanSummary(p *planner.Plan, unreachable string) string {
 	case len(p.DisksAtRisk) > 0:
 		return "No changes. However, " + texts.CountAs(len(p.DisksAtRisk), "replica will lose its volume when its pod terminates",
 			"replicas will lose their volumes when their pods terminate") + "."
-	case p.Promise.InForce && p.Promise.Now.Slack < p.Promise.AtRest.Slack:
+	case p.Goal.Applies && p.Goal.Now.QuorumMargin < p.Goal.SteadyState.QuorumMargin:
 		return "No changes. All clusters match the topology, but some replicas are down. Run `quorate status` for details."
 	}
 	return "No changes. All clusters match the topology."

@@ -17,9 +17,9 @@ const quorumMarginLegend = "Quorum margin: how many more voting replicas can fai
 // writePlanFaultTolerance shows the survival goal, which is a target, separately from the fault tolerance, which is a fact.
 func writePlanFaultTolerance(w io.Writer, s Style, p *planner.Plan) {
 	s.writeHeading(w, "Fault tolerance")
-	goal := p.Promise
-	steady := goal.AtRest.String()
-	if isFailureDomain(goal.Failure) && !goal.AtRest.Survives[goal.Failure] {
+	goal := p.Goal
+	steady := goal.SteadyState.String()
+	if isFailureDomain(goal.Failure) && !goal.SteadyState.Survives[goal.Failure] {
 		steady = s.colourise(ansiYellow, steady+"; survival goal not met")
 	}
 	rows := [][]string{
@@ -32,7 +32,7 @@ func writePlanFaultTolerance(w io.Writer, s Style, p *planner.Plan) {
 	}
 	if text := DescribeSplitBrainTolerance(p); text != "" {
 		rows = append(rows, []string{"Now", s.colourise(ansiRed, text)})
-	} else if goal.InForce && goal.Now.Slack != goal.AtRest.Slack {
+	} else if goal.Applies && goal.Now.QuorumMargin != goal.SteadyState.QuorumMargin {
 		text = DescribeObservedTolerance(goal.Now, len(p.UnreachableClusters()) > 0)
 		rows = append(rows, []string{"Now", s.colourise(ansiYellow, text+"; some replicas are down or unreachable")})
 	}
@@ -44,7 +44,7 @@ func writePlanFaultTolerance(w io.Writer, s Style, p *planner.Plan) {
 	}
 	s.writeIndentedTable(w, rows)
 	s.writeWrapped(w, "  "+s.colourise(ansiFaint, quorumMarginLegend), 2)
-	if !goal.InForce && len(p.Steps) > 0 {
+	if !goal.Applies && len(p.Steps) > 0 {
 		s.writeWrapped(w, "  "+s.colourise(ansiFaint, "The survival goal applies once the database is initialised."), 2)
 	}
 }
@@ -88,7 +88,7 @@ func describeSchedulingGuarantee(g planner.SchedulingGuarantee) string {
 
 // describeWeakestReplicationRule says which data has the weakest guarantee, if the database does not treat all data alike.
 func describeWeakestReplicationRule(rules []regions.ReplicationRule) string {
-	placementIndex := slices.IndexFunc(rules, func(r regions.ReplicationRule) bool { return r.Placing != nil })
+	placementIndex := slices.IndexFunc(rules, func(r regions.ReplicationRule) bool { return r.Placement != nil })
 	switch {
 	case placementIndex == 0:
 		return rules[0].Of
@@ -104,7 +104,7 @@ func describeWeakestReplicationRule(rules []regions.ReplicationRule) string {
 
 // steadyStateLabel indicates whether the zones and nodes are those of running pods, or those of the topology.
 func steadyStateLabel(p planner.SurvivalGoal) string {
-	if p.Basis == "live" {
+	if p.Source == "live" {
 		return "All replicas up"
 	}
 	return "Planned layout"

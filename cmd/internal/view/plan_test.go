@@ -16,17 +16,17 @@ import (
 )
 
 func samplePlan() *planner.Plan {
-	betweenSteps := regions.FaultTolerance{Survives: map[regions.Failure]bool{"node": true, "zone": true, "region": true}, Slack: 2}
-	duringStep := regions.FaultTolerance{Survives: map[regions.Failure]bool{"node": true, "zone": true, "region": false}, Slack: 1}
+	betweenSteps := regions.FaultTolerance{Survives: map[regions.Failure]bool{"node": true, "zone": true, "region": true}, QuorumMargin: 2}
+	duringStep := regions.FaultTolerance{Survives: map[regions.Failure]bool{"node": true, "zone": true, "region": false}, QuorumMargin: 1}
 	id := regions.ReplicaID{Cluster: "use1", Pool: "bank", Ordinal: 2}
 	image := planner.FieldChange{Path: "spec.image", Before: "db:v1", After: "db:v2"}
 	sts := regions.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "bank", Name: "bank"}
 	return &planner.Plan{
 		FormatVersion: "1.0", Deployment: "bank", Digest: "sha256:0123456789abcdef",
-		Promise: planner.SurvivalGoal{
-			Failure: "region", WhileUpdating: "zone", InForce: true, Basis: "live",
-			AtRest: regions.FaultTolerance{
-				Survives: map[regions.Failure]bool{"node": true, "zone": true, "region": true}, Slack: 2,
+		Goal: planner.SurvivalGoal{
+			Failure: "region", WhileUpdating: "zone", Applies: true, Source: "live",
+			SteadyState: regions.FaultTolerance{
+				Survives: map[regions.Failure]bool{"node": true, "zone": true, "region": true}, QuorumMargin: 2,
 			}, Now: duringStep,
 		},
 		Clusters: []planner.ClusterView{
@@ -41,11 +41,11 @@ func samplePlan() *planner.Plan {
 		Steps: []planner.Step{
 			{
 				ID: "use1/partition/bank-2", Kind: planner.KindPartition, Summary: "Update use1/bank-2", Why: "image v1 → v2",
-				Disrupts: []regions.ReplicaID{id}, Exposure: &duringStep,
+				Disrupts: []regions.ReplicaID{id}, FaultTolerance: &duringStep,
 			},
-			{ID: "use1/partition/bank-2/gate", Kind: planner.KindHealthCheck, Summary: "healthy", Exposure: &betweenSteps},
+			{ID: "use1/partition/bank-2/gate", Kind: planner.KindHealthCheck, Summary: "healthy", FaultTolerance: &betweenSteps},
 			{
-				ID: "use1/partition/bank-2/soak", Kind: planner.KindSoak, Summary: "stay", Exposure: &betweenSteps,
+				ID: "use1/partition/bank-2/soak", Kind: planner.KindSoak, Summary: "stay", FaultTolerance: &betweenSteps,
 				Payload: planner.Payload{Duration: "30s"},
 			},
 			{ID: "use1/rest/bank", Kind: planner.KindPartition, Summary: "Pin the partition of use1/bank at 3"},
@@ -76,12 +76,12 @@ func TestRefusedPlanText(t *testing.T) {
 }
 
 func TestEmptyPlanMentionsDownReplicas(t *testing.T) {
-	p := &planner.Plan{Promise: planner.SurvivalGoal{
-		InForce: true, AtRest: regions.FaultTolerance{Slack: 2},
-		Now: regions.FaultTolerance{Slack: 2},
+	p := &planner.Plan{Goal: planner.SurvivalGoal{
+		Applies: true, SteadyState: regions.FaultTolerance{QuorumMargin: 2},
+		Now: regions.FaultTolerance{QuorumMargin: 2},
 	}}
 	healthy := planSummary(p)
-	p.Promise.Now.Slack = -1
+	p.Goal.Now.QuorumMargin = -1
 	if down := planSummary(p); down == healthy || !strings.Contains(down, "`quorate status`") {
 		t.Errorf("with replicas down the plan ends with %q", down)
 	}
@@ -117,7 +117,7 @@ func TestProgressTextAndJSON(t *testing.T) {
 	for _, e := range events {
 		p.Event(e)
 	}
-	p.End(&rollout.StoppedError{Err: errors.New("a long story")})
+	p.Finish(&rollout.StoppedError{Err: errors.New("a long story")})
 	golden.Assert(t, narration.String()+out.String(), "progress.golden")
 	out.Reset()
 	jsonPrinter := NewProgressPrinter(OutputOptions{Out: &out, Err: &narration, JSON: true, Now: now}, samplePlan())

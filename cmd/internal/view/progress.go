@@ -204,8 +204,8 @@ func (p *ProgressPrinter) Close() {
 	}
 }
 
-// End closes the printer and prints a short summary last, for callers that keep only the end of the output.
-func (p *ProgressPrinter) End(err error) {
+// Finish closes the printer and prints a short summary last, for callers that keep only the end of the output.
+func (p *ProgressPrinter) Finish(err error) {
 	p.Close()
 	if p.json {
 		return // the run_end event has the outcome

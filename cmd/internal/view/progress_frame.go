@@ -63,15 +63,15 @@ func (r *runState) footerLines(s Style, now time.Time) []string {
 
 // describeFaultTolerance highlights a fault tolerance below the survival goal.
 func (r *runState) describeFaultTolerance(s Style, now time.Time) string {
-	e := r.health.Exposure
+	e := r.health.FaultTolerance
 	text := DescribeObservedTolerance(e, HasUnreachableReplicas(r.health))
 	const label = "Now: "
 	switch {
 	case r.installing:
 		return "Fault tolerance: " + notInitialisedText
-	case r.health.Unsure && e.HasQuorum() && r.isRoutineCheckPending(now):
+	case r.health.IsUnknown && e.HasQuorum() && r.isRoutineCheckPending(now):
 		return "If the health check passes: " + text
-	case r.health.Unsure:
+	case r.health.IsUnknown:
 		return "Fault tolerance: " + DescribeUnknownTolerance(r.health)
 	case !e.HasQuorum():
 		return label + s.colourise(ansiRed, text)

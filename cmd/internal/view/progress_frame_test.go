@@ -19,7 +19,7 @@ var sampleRunStart = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 // sampleRunState returns an update in progress with a replica in every state.
 func sampleRunState() *runState {
 	r := &runState{deployment: "bank", survivalGoal: regions.FailureZone}
-	health := &rollout.Health{Exposure: regions.FaultTolerance{Survives: map[regions.Failure]bool{"node": true}, Slack: 1}}
+	health := &rollout.Health{FaultTolerance: regions.FaultTolerance{Survives: map[regions.Failure]bool{"node": true}, QuorumMargin: 1}}
 	states := []rollout.ReplicaState{
 		rollout.ReplicaServing, rollout.ReplicaServing, rollout.ReplicaStarting, rollout.ReplicaStopping,
 		rollout.ReplicaFailing, rollout.ReplicaAbsent, rollout.ReplicaUnreachable, rollout.ReplicaServing,
@@ -129,7 +129,7 @@ func TestHeartbeatPrintsOnlyWhenIdle(t *testing.T) {
 	now = now.Add(31 * time.Second)
 	p.printHeartbeatIfDue(now)
 	p.printHeartbeatIfDue(now.Add(time.Second))
-	p.End(nil)
+	p.Finish(nil)
 	golden.Assert(t, narration.String()+out.String(), "heartbeat.golden")
 }
 

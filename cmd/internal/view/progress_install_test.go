@@ -17,7 +17,7 @@ func TestInstallationIsNotShownAsFailure(t *testing.T) {
 	t.Parallel()
 	r := newRunState(&planner.Plan{Deployment: "bank", Steps: []planner.Step{{ID: "ready"}}})
 	show := func(quorumMargin int, states ...rollout.ReplicaState) string {
-		health := &rollout.Health{Exposure: regions.FaultTolerance{Slack: quorumMargin}}
+		health := &rollout.Health{FaultTolerance: regions.FaultTolerance{QuorumMargin: quorumMargin}}
 		for i, state := range states {
 			health.Replicas = append(health.Replicas, rollout.ReplicaHealth{
 				ID: bankReplica("use1", i), Region: "east", State: state,

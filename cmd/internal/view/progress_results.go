@@ -24,7 +24,7 @@ func operationName(p *planner.Plan, rollback bool) string {
 		return "Volume deletion"
 	}
 	does := func(kind regions.ChangeKind) bool {
-		return p.HasStep(func(t planner.Traits) bool { return t.News == kind })
+		return p.HasStep(func(t planner.Traits) bool { return t.HistoryChange == kind })
 	}
 	switch {
 	case does(regions.ChangeDrilled), does(regions.ChangeEvacuated) && does(regions.ChangeRestored):
@@ -90,5 +90,5 @@ func describeStepResult(step planner.Step) string {
 		regions.ChangeAlarmDisarmed:    "alarm disarmed",
 		regions.ChangeRemovalCancelled: "decommissioning cancelled",
 		regions.ChangeClusterRemoved:   "cluster " + texts.SafeValue(step.Cluster) + " removed",
-	}[step.Traits().News]
+	}[step.Traits().HistoryChange]
 }

@@ -42,7 +42,7 @@ func TestPlanAndRunSummariesListChanges(t *testing.T) {
 		fmt.Fprintf(&out, "# %s\n%s", name, regexp.MustCompile(`(?m)^Plan: .*\n`).FindString(shown.String()))
 		progress := view.NewProgressPrinter(view.OutputOptions{Out: &out, Err: &narration, Now: simulator.Now, Rollback: rollback}, plan)
 		err := simulator.Run(t.Context(), in, plan, name, progress.Event)
-		progress.End(err)
+		progress.Finish(err)
 		assert.NilError(t, err, name)
 		return shown.String()
 	}

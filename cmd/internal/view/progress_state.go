@@ -29,7 +29,7 @@ type runState struct {
 
 func newRunState(plan *planner.Plan) runState {
 	r := runState{
-		deployment: plan.Deployment, survivalGoal: plan.Promise.WhileUpdating, destroying: plan.Destroys,
+		deployment: plan.Deployment, survivalGoal: plan.Goal.WhileUpdating, destroying: plan.Destroys,
 		installing: plan.InstallsDatabase(), unstarted: map[regions.ReplicaID]bool{}, plan: plan, finished: map[string]bool{},
 	}
 	for _, step := range plan.Steps {
@@ -47,15 +47,15 @@ func (r *runState) isPending(id regions.ReplicaID) bool { return r.installing ||
 
 // currentFaultTolerance returns nil if the fault tolerance is unknown or does not apply.
 func (r *runState) currentFaultTolerance() *regions.FaultTolerance {
-	if r.health == nil || r.health.Unsure || r.destroying || r.installing {
+	if r.health == nil || r.health.IsUnknown || r.destroying || r.installing {
 		return nil
 	}
-	return &r.health.Exposure
+	return &r.health.FaultTolerance
 }
 
 func (r *runState) hasFailedHealthCheck() bool { return r.health != nil && r.health.HealthCheckFailed }
 
-// DescribeUnknownTolerance returns the text that replaces the fault tolerance if h.Unsure is set.
+// DescribeUnknownTolerance returns the text that replaces the fault tolerance if h.IsUnknown is set.
 func DescribeUnknownTolerance(h *rollout.Health) string {
 	if h.HealthCheckFailed {
 		return "unknown, because the last health check or safety check did not pass"
@@ -146,9 +146,9 @@ const catchUpPeriod = time.Minute
 func (r *runState) isRoutineCheckPending(now time.Time) bool {
 	return slices.ContainsFunc(r.running, func(s runningStep) bool {
 		if r.hasFailedHealthCheck() {
-			return s.planned.Traits().Gate && r.hasDisrupted && now.Sub(s.since) < catchUpPeriod
+			return s.planned.Traits().IsHealthCheck && r.hasDisrupted && now.Sub(s.since) < catchUpPeriod
 		}
-		return s.planned.Traits().Gate || s.planned.Disruptive()
+		return s.planned.Traits().IsHealthCheck || s.planned.Disruptive()
 	})
 }
 

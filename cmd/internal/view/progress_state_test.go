@@ -18,7 +18,7 @@ import (
 func restartAtStep(number int) *runState {
 	check := planner.Payload{Duration: "5m"}
 	r := newRunState(&planner.Plan{
-		Promise: planner.SurvivalGoal{InForce: true}, Outlook: &planner.RunEstimate{Length: planner.DurationEstimate{Start: 300}},
+		Goal: planner.SurvivalGoal{Applies: true}, Estimate: &planner.RunEstimate{Length: planner.DurationEstimate{Start: 300}},
 		Steps: []planner.Step{
 			{ID: "before", Kind: planner.KindHealthCheck, Payload: check},
 			{ID: "restart", Kind: planner.KindRestart, Needs: []string{"before"}, Disrupts: []regions.ReplicaID{{Cluster: "use1"}}},
@@ -59,7 +59,7 @@ func TestLiveViewSeparatesRoutineChecksFromFailedOnes(t *testing.T) {
 	} {
 		r := restartAtStep(test.step)
 		r.health = sampleRunState().health
-		r.health.Unsure, r.health.HealthCheckFailed = true, test.failed
+		r.health.IsUnknown, r.health.HealthCheckFailed = true, test.failed
 		text := r.describeFaultTolerance(Style{}, sampleRunStart.Add(test.elapsed))
 		assert.Check(t, strings.Contains(text, DescribeUnknownTolerance(r.health)) == test.unknown, "%s: %s", name, text)
 		assert.Check(t, r.currentFaultTolerance() == nil, "%s: a summary would claim the unconfirmed tolerance", name)
@@ -71,7 +71,7 @@ func TestStoppedDrillDoesNotClaimToLeaveItsSteps(t *testing.T) {
 	for isDrill, request := range map[bool]planner.Request{true: planner.Drill{}, false: planner.Restart{}} {
 		var out strings.Builder
 		p := NewProgressPrinter(OutputOptions{Out: &out, Err: io.Discard, Now: time.Now}, &planner.Plan{Request: request})
-		p.End(&rollout.StoppedError{Err: rollout.ErrStopped})
+		p.Finish(&rollout.StoppedError{Err: rollout.ErrStopped})
 		assert.Equal(t, strings.Contains(out.String(), "not rolled back"), !isDrill, out.String())
 	}
 }

@@ -32,7 +32,7 @@ type UncheckedCluster struct {
 // RetainedVolume is a volume that was retained when its replica was removed or replaced.
 type RetainedVolume struct {
 	Cluster string            `json:"cluster"`
-	Claim   string            `json:"claim"`
+	PVC     string            `json:"claim"`
 	Replica regions.ReplicaID `json:"replica"` // the previous owner
 	Since   time.Time         `json:"since,omitzero"`
 	Size    string            `json:"size,omitempty"`
@@ -72,7 +72,7 @@ func NewRetainedVolumeList(deployment string, observed []planner.Observation) Re
 			}
 			out.Volumes = append(out.Volumes, v)
 		}
-		if slices.Contains(o.State.NotLooked, regions.UnreadPVList) {
+		if slices.Contains(o.State.Forbidden, regions.UnreadPVList) {
 			out.Unchecked = append(out.Unchecked, UncheckedCluster{
 				o.Cluster, "no permission to list PersistentVolumes, so retained PVs that have no PVC may be missing from this list",
 			})
@@ -83,7 +83,7 @@ func NewRetainedVolumeList(deployment string, observed []planner.Observation) Re
 
 func newRetainedVolume(cluster string, disk regions.RetainedVolume) RetainedVolume {
 	v := RetainedVolume{
-		Cluster: cluster, Claim: disk.Claim, Replica: disk.Replica, Since: disk.Since.UTC(), Size: disk.Size, Volume: disk.Volume,
+		Cluster: cluster, PVC: disk.PVC, Replica: disk.Replica, Since: disk.Since.UTC(), Size: disk.Size, Volume: disk.Volume,
 		State: volumeStateRetained, ReclaimPolicy: disk.Reclaim,
 	}
 	switch {
@@ -93,7 +93,7 @@ func newRetainedVolume(cluster string, disk regions.RetainedVolume) RetainedVolu
 		v.State = volumeStateDeleting
 	case disk.Unbound:
 		v.State = volumeStateUnbound
-	case disk.Left:
+	case disk.HasReplicaName:
 		v.State = volumeStateNotRenamed
 	case disk.Staged:
 		v.State = volumeStateStaging
@@ -115,7 +115,7 @@ func (v *RetainedVolumeList) AddRemovedCluster(cluster regions.ClusterRemovalRec
 			patch := fmt.Sprintf(`{"spec":{"persistentVolumeReclaimPolicy":"Delete","claimRef":{"uid":%q}}}`, disk.UID)
 			one.DeleteCommand = fmt.Sprintf("%s patch pv %s -p %s && %s -n %s delete pvc %s --ignore-not-found", kubectl,
 				planner.ShellQuote(texts.SafeValue(disk.Volume)), planner.ShellQuote(patch), kubectl, cluster.Namespace,
-				planner.ShellQuote(texts.SafeValue(disk.Claim)))
+				planner.ShellQuote(texts.SafeValue(disk.PVC)))
 		}
 		v.Volumes = append(v.Volumes, one)
 	}
@@ -189,7 +189,7 @@ func (v RetainedVolume) stateText() string {
 	return cmp.Or(map[string]string{volumeStateRetained: "retained", volumeStateNotRenamed: "retained (not renamed)"}[v.State], v.State)
 }
 
-func (v RetainedVolume) qualifiedName() string { return v.Cluster + "/" + texts.SafeValue(v.Claim) }
+func (v RetainedVolume) qualifiedName() string { return v.Cluster + "/" + texts.SafeValue(v.PVC) }
 
 // WriteJSON prints one document.
 func (v RetainedVolumeList) WriteJSON(w io.Writer) error { return writeJSONDocument(w, v) }

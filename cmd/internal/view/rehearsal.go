@@ -31,7 +31,7 @@ type RehearsalPrinter struct {
 // NewRehearsalPrinter returns a printer for a plan's rehearsal, and prints the simulation's assumptions.
 func NewRehearsalPrinter(t OutputOptions, plan *planner.Plan, restart time.Duration) *RehearsalPrinter {
 	r := &RehearsalPrinter{
-		out: t.Out, style: t.Style, json: t.JSON, steps: map[string]planner.Step{}, goalApplies: plan.Promise.InForce,
+		out: t.Out, style: t.Style, json: t.JSON, steps: map[string]planner.Step{}, goalApplies: plan.Goal.Applies,
 		state: newRunState(plan),
 	}
 	for _, s := range plan.Steps {
@@ -45,7 +45,7 @@ func NewRehearsalPrinter(t OutputOptions, plan *planner.Plan, restart time.Durat
 		for _, note := range plan.Notes {
 			t.Style.writeNote(t.Out, note)
 		}
-		if plan.Promise.Conditional {
+		if plan.Goal.Conditional {
 			t.Style.writeNote(t.Out, "every result is conditional: the simulation assumes that the replicas form one database, which the "+
 				"profile cannot verify")
 		}
@@ -56,13 +56,13 @@ func NewRehearsalPrinter(t OutputOptions, plan *planner.Plan, restart time.Durat
 
 // writeOptimismNotes names the respects in which the real deployment may tolerate less than the simulated one.
 func writeOptimismNotes(t OutputOptions, plan *planner.Plan) {
-	if p := plan.Promise; p.Guaranteed != nil {
+	if p := plan.Goal; p.Guaranteed != nil {
 		steady, updating := describeGuaranteedTolerance(p.Failure, p.WhileUpdating, p.Guaranteed)
 		t.Style.writeNote(t.Out, fmt.Sprintf("the result may be too optimistic: the simulation spreads the replicas evenly, and the "+
 			"manifests do not enforce an even spread. In steady state, database %s %s. During a rollout, it %s", plan.Deployment,
 			steady, updating))
 	}
-	for _, rule := range plan.Promise.Replication {
+	for _, rule := range plan.Goal.Replication {
 		if rule.Constraints != nil {
 			t.Style.writeNote(t.Out, "the result may be inaccurate: of the placement constraints of "+texts.SafeValue(rule.Target())+
 				", the simulation uses only the number of voters in one region")
@@ -79,7 +79,7 @@ func weakestOf(a, b *regions.FaultTolerance) *regions.FaultTolerance {
 	if !b.LargestTolerated().Covers(a.LargestTolerated()) {
 		out = *b
 	}
-	out.Slack = min(a.Slack, b.Slack)
+	out.QuorumMargin = min(a.QuorumMargin, b.QuorumMargin)
 	return &out
 }
 
@@ -111,7 +111,7 @@ func (r *RehearsalPrinter) printStepDone(e rollout.Event) {
 	if step.Traits().TestsInPod {
 		line += r.style.colourise(ansiYellow, " (check not simulated)")
 	}
-	if tolerance := step.Exposure; tolerance != nil && (step.Disruptive() || step.Traits().Counts) && r.goalApplies {
+	if tolerance := step.FaultTolerance; tolerance != nil && (step.Disruptive() || step.Traits().Counts) && r.goalApplies {
 		r.lowestTolerance = weakestOf(r.lowestTolerance, tolerance)
 		if step.Disruptive() {
 			line += r.style.colourise(ansiYellow, "; during this step the database "+tolerance.String())
@@ -127,9 +127,9 @@ func (r *RehearsalPrinter) printLine(e rollout.Event, line string) {
 		progressHangingIndent)
 }
 
-// End prints the run's duration, its soak time, and the lowest and final fault tolerance. Where the plan and the simulator
+// Finish prints the run's duration, its soak time, and the lowest and final fault tolerance. Where the plan and the simulator
 // disagree, it prints the weaker result.
-func (r *RehearsalPrinter) End(trace simulator.RunTrace, err error) {
+func (r *RehearsalPrinter) Finish(trace simulator.RunTrace, err error) {
 	var stopped *rollout.StoppedError
 	switch {
 	case r.json, err != nil && !errors.As(err, &stopped):
@@ -153,10 +153,10 @@ func (r *RehearsalPrinter) End(trace simulator.RunTrace, err error) {
 	}
 	switch health := r.state.health; {
 	case health == nil:
-	case health.Unsure:
+	case health.IsUnknown:
 		rows = append(rows, []string{"Final fault tolerance:", DescribeUnknownTolerance(health)})
 	default:
-		rows = append(rows, []string{"Final fault tolerance:", weakestOf(&health.Exposure, trace.Final).String()})
+		rows = append(rows, []string{"Final fault tolerance:", weakestOf(&health.FaultTolerance, trace.Final).String()})
 	}
 	r.style.writeIndentedTable(r.out, rows)
 }

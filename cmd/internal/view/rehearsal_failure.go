@@ -45,7 +45,7 @@ func (l *FailureRehearsalPrinter) WriteOutcome(plan *planner.Plan, o simulator.S
 	}
 	text := "Simulated the loss of " + o.Loss.Title() + " " + describeFailureTiming(plan, o) + ". " + DescribeAvailability(o)
 	if o.Stuck == "" {
-		text += fmt.Sprintf(" Fully recovered %s after the failure (%s later than without the failure)", FormatDuration(o.Whole),
+		text += fmt.Sprintf(" Fully recovered %s after the failure (%s later than without the failure)", FormatDuration(o.RecoveryTime),
 			FormatDuration(o.Late))
 		if o.Runs > 0 {
 			text += fmt.Sprintf(", with %s of the same command", texts.CountAs(o.Runs, "re-run", "re-runs"))
@@ -76,16 +76,16 @@ const noQuorumModel = "the topology has no quorum model (survive.model)"
 // DescribeAvailability reports whether the database kept quorum.
 func DescribeAvailability(o simulator.ScenarioOutcome) string {
 	switch {
-	case o.Exposure == nil:
+	case o.FaultTolerance == nil:
 		return "The database was not initialised yet."
 	case o.NoQuorumModel:
 		return "The effect on availability is unknown, because " + noQuorumModel + "."
 	case o.Outage > 0:
 		return fmt.Sprintf("The database lost quorum for %s.", FormatDuration(o.Outage))
-	case o.Exposure.Conditional:
-		return fmt.Sprintf("The database kept quorum %s. Lowest fault tolerance: %s.", survival.MembershipCondition, o.Exposure)
+	case o.FaultTolerance.Conditional:
+		return fmt.Sprintf("The database kept quorum %s. Lowest fault tolerance: %s.", survival.MembershipCondition, o.FaultTolerance)
 	}
-	return fmt.Sprintf("The database kept quorum. Lowest fault tolerance: %s.", o.Exposure)
+	return fmt.Sprintf("The database kept quorum. Lowest fault tolerance: %s.", o.FaultTolerance)
 }
 
 // WriteSimulationAssumptions prints notes on the simulated database. In JSON, they are among the plan's notes.
@@ -127,21 +127,21 @@ func WriteFailureScenarios(t OutputOptions, plan *planner.Plan, outcomes []simul
 	t.Style.writeTableWithHeader(t.Out, "  ", rows)
 	t.Style.writeNote(t.Out, "DELAY is how much later all replicas are ready and the run is complete. It includes the assumed "+
 		"outage (--outage-duration), and is not downtime. The pause in writes during a failover is not simulated; a drill measures it")
-	if plan.Promise.Conditional {
+	if plan.Goal.Conditional {
 		t.Style.writeNote(t.Out, "these results hold only "+survival.MembershipCondition+", which the profile cannot verify")
 	}
 	writeOptimismNotes(t, plan)
 }
 
 func rendersDifferently(a, b simulator.ScenarioOutcome) bool {
-	return a.Step != b.Step || a.Stuck != b.Stuck || (a.Exposure == nil) != (b.Exposure == nil) ||
+	return a.Step != b.Step || a.Stuck != b.Stuck || (a.FaultTolerance == nil) != (b.FaultTolerance == nil) ||
 		FormatDuration(a.Outage) != FormatDuration(b.Outage) ||
 		FormatDuration(a.Late) != FormatDuration(b.Late)
 }
 
 func (s Style) describeQuorumLoss(o simulator.ScenarioOutcome) string {
 	switch {
-	case o.Exposure == nil:
+	case o.FaultTolerance == nil:
 		return "not initialised"
 	case o.NoQuorumModel:
 		return "unknown"

@@ -26,16 +26,16 @@ func TestRehearsalOfOneCluster(t *testing.T) {
 // The summary shows the weakest failure and the lowest margin of any step, and of the simulator's own measurement.
 func TestRehearsalSummaryShowsWeakestTolerance(t *testing.T) {
 	tolerance := func(margin, kinds int) *regions.FaultTolerance {
-		out := &regions.FaultTolerance{Slack: margin, Survives: map[regions.Failure]bool{}}
+		out := &regions.FaultTolerance{QuorumMargin: margin, Survives: map[regions.Failure]bool{}}
 		for _, failure := range regions.FailureKinds()[:kinds] {
 			out.Survives[failure] = true
 		}
 		return out
 	}
-	plan := &planner.Plan{Promise: planner.SurvivalGoal{InForce: true}}
+	plan := &planner.Plan{Goal: planner.SurvivalGoal{Applies: true}}
 	for i, exposure := range []*regions.FaultTolerance{tolerance(2, 3), tolerance(2, 1)} {
 		plan.Steps = append(plan.Steps, planner.Step{
-			ID: strconv.Itoa(i), Kind: planner.KindRestart, Disrupts: make([]regions.ReplicaID, 1), Exposure: exposure,
+			ID: strconv.Itoa(i), Kind: planner.KindRestart, Disrupts: make([]regions.ReplicaID, 1), FaultTolerance: exposure,
 		})
 	}
 	var out bytes.Buffer
@@ -43,9 +43,9 @@ func TestRehearsalSummaryShowsWeakestTolerance(t *testing.T) {
 	for _, step := range plan.Steps {
 		p.Event(rollout.Event{Type: rollout.EventStepDone, Step: step.ID})
 	}
-	p.Event(rollout.Event{Type: rollout.EventHealth, Health: &rollout.Health{Exposure: *tolerance(3, 3)}})
+	p.Event(rollout.Event{Type: rollout.EventHealth, Health: &rollout.Health{FaultTolerance: *tolerance(3, 3)}})
 	out.Reset()
-	p.End(simulator.RunTrace{Lowest: tolerance(1, 2), Final: tolerance(3, 2)}, nil)
+	p.Finish(simulator.RunTrace{Lowest: tolerance(1, 2), Final: tolerance(3, 2)}, nil)
 	assert.Check(t, strings.Contains(out.String(), tolerance(1, 1).String()), &out)
 	assert.Check(t, strings.Contains(out.String(), tolerance(3, 2).String()), &out)
 }
@@ -55,7 +55,7 @@ func TestFailureScenariosWithoutQuorumModel(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		for _, part := range []simulator.FailureDomain{simulator.DomainZone, simulator.DomainNode} {
 			outcomes = append(outcomes, simulator.ScenarioOutcome{
-				Loss: simulator.Failure{Part: part, Name: name}, Exposure: &regions.FaultTolerance{}, NoQuorumModel: true,
+				Loss: simulator.Failure{Part: part, Name: name}, FaultTolerance: &regions.FaultTolerance{}, NoQuorumModel: true,
 			})
 		}
 	}

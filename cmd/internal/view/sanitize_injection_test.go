@@ -190,7 +190,7 @@ func TestPlanAndStatusPreventLineInjection(t *testing.T) {
 	stringInjector{seen, shown}.walkValue("observed", reflect.ValueOf(&in.Observed[0]).Elem())
 	stringInjector{seen, shown}.walkValue("base", reflect.ValueOf(in.Desired))
 	stringInjector{seen, shown}.walkValue("replication", reflect.ValueOf(&in.Replication).Elem())
-	stringInjector{seen, shown}.walkValue("obstacles", reflect.ValueOf(&in.Obstacles).Elem())
+	stringInjector{seen, shown}.walkValue("obstacles", reflect.ValueOf(&in.UpgradeBlockers).Elem())
 	if tried < 200 {
 		t.Errorf("only %d fields were tested", tried)
 	}
@@ -201,7 +201,7 @@ func TestVolumeStatusPreventsLineInjection(t *testing.T) {
 	t.Parallel()
 	in := newUpgradeInput(t)
 	state := &in.Observed[0].State
-	state.Claims[0].Capacity, state.Claims[0].Resize = "1Mi", regions.Resize{Stage: regions.ResizeInfeasible, Answer: "no"}
+	state.PVCs[0].Capacity, state.PVCs[0].Resize = "1Mi", regions.Resize{Stage: regions.ResizeInfeasible, Message: "no"}
 	pod := state.Pods[0]
 	readings := []diskusage.ClusterObservation{{State: *state, Nodes: map[string]diskusage.KubeletStats{pod.Node: {Problem: "none"}}}}
 	shown := 0
@@ -209,13 +209,13 @@ func TestVolumeStatusPreventsLineInjection(t *testing.T) {
 		status := view.NewStatus(in.Topology, in.Observed, in.Now)
 		status.CompareVolumes(in.Desired)
 		status.DiskUsage = diskusage.BuildReport(in.Topology, in.Profile.Hooks, readings, nil)
-		status.DiskUsage.Disks = []diskusage.ReplicaUsage{{ID: pod.ID, PVC: state.Claims[0].Name, Percent: 90}}
+		status.DiskUsage.Disks = []diskusage.ReplicaUsage{{ID: pod.ID, PVC: state.PVCs[0].Name, Percent: 90}}
 		var out bytes.Buffer
 		status.WriteText(&out, view.Style{})
 		assertNoInjectedLine(t, path, out.String())
 		shown += min(1, strings.Count(out.String(), "FORGED"))
 	}
-	stringInjector{map[string]bool{}, show}.walkValue("claim", reflect.ValueOf(&state.Claims[0]).Elem())
+	stringInjector{map[string]bool{}, show}.walkValue("claim", reflect.ValueOf(&state.PVCs[0]).Elem())
 	stringInjector{map[string]bool{}, show}.walkValue("problem", reflect.ValueOf(&readings[0].DatabaseProblem).Elem())
 	stringInjector{map[string]bool{}, show}.walkValue("nodes", reflect.ValueOf(&readings[0].Nodes).Elem())
 	assert.Assert(t, shown >= 6, "forged text was shown in only %d places", shown)
@@ -259,6 +259,6 @@ func TestRunOutputPreventsLineInjection(t *testing.T) {
 	} {
 		progress.Event(rollout.Event{Type: kind, Time: now, Step: "a", Message: injectedText})
 	}
-	progress.End(fmt.Errorf("it failed"))
+	progress.Finish(fmt.Errorf("it failed"))
 	assertNoInjectedLine(t, "a run", out.String())
 }

@@ -96,7 +96,7 @@ func TestRunOutputSanitizesUntrustedText(t *testing.T) {
 		t.Errorf("the command's output is missing:\n%q\n%q", shown, narration.String())
 	}
 	assertNoControlSequences(t, shown)
-	p.End(errors.New("failed"))
+	p.Finish(errors.New("failed"))
 	assertNoControlSequences(t, narration.String()+out.String())
 }
 

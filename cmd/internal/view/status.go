@@ -231,7 +231,7 @@ func NewStatus(t *regions.Topology, observed []planner.Observation, now time.Tim
 		s.MembershipChanges = append(s.MembershipChanges, unrecordedRemovalsIn(c.Name, o.State, observed)...)
 		s.Clusters = append(s.Clusters, s.newClusterStatus(c, o))
 		s.Clusters[len(s.Clusters)-1].Drains = s.webhookHealth(o.State, observed)
-		if e, evacuated := planner.EvacuationOf(c.Name, observed, now); evacuated && !c.Leaves {
+		if e, evacuated := planner.EvacuationOf(c.Name, observed, now); evacuated && !c.IsBeingRemoved {
 			s.Clusters[len(s.Clusters)-1].Evacuation = &e
 		}
 		if o.Unreachable != "" {
@@ -266,11 +266,11 @@ func (s *Status) newClusterStatus(c regions.Cluster, o planner.Observation) Clus
 		Version: o.State.ServerVersion, Lease: newLeaseStatus(o.State.Lease, s.Time), Pools: []PoolStatus{},
 		NamespaceTerminating: o.State.NamespaceTerminating, MemberList: memberListState(o.State), RetainedPVCs: retainedPVCsIn(o.State),
 	}
-	out.Fenced = o.State.Record.Restore != nil && o.State.Record.Restore.Phase == regions.RestoreFenced
-	if c.Leaves {
+	out.Fenced = o.State.Stored.Restore != nil && o.State.Stored.Restore.Phase == regions.RestoreFenced
+	if c.IsBeingRemoved {
 		out.PendingRemoval, out.Context = true, c.Context
 	}
-	if o.Unreachable != "" || c.Leaves && len(o.State.StatefulSets) == 0 {
+	if o.Unreachable != "" || c.IsBeingRemoved && len(o.State.StatefulSets) == 0 {
 		return out
 	}
 	for _, p := range s.topology.Pools(c) {
@@ -309,8 +309,8 @@ func (s *Status) newPoolStatus(state regions.ClusterState, size regions.PoolSize
 
 // poolWithoutStatefulSet handles a StatefulSet that was never created or was deleted. It may have orphaned pods.
 func (s *Status) poolWithoutStatefulSet(state regions.ClusterState, out PoolStatus) PoolStatus {
-	out.PartitionState, out.BeingDeleted = "not installed", slices.Contains(state.Ending, out.Name)
-	if state.Record.Database.Installed != "" {
+	out.PartitionState, out.BeingDeleted = "not installed", slices.Contains(state.Terminating, out.Name)
+	if state.Stored.Database.Installed != "" {
 		out.PartitionState = "gone"
 	}
 	for _, pod := range state.OrphanedPods(out.Name) {
@@ -361,7 +361,7 @@ func (s *Status) hasUnreachableCluster() bool {
 func (s *Status) isNotInstalled() bool {
 	return !s.hasUnreachableCluster() && s.DatabaseID == "" && s.databaseIDConflict == nil && !slices.ContainsFunc(s.states,
 		func(state regions.ClusterState) bool {
-			return len(state.StatefulSets)+len(state.Pods)+len(state.Claims) > 0 || state.Record.Database.Installed != ""
+			return len(state.StatefulSets)+len(state.Pods)+len(state.PVCs) > 0 || state.Stored.Database.Installed != ""
 		})
 }
 

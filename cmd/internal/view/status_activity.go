@@ -22,7 +22,7 @@ func activityByCommand() map[string]condition.Operation {
 // suggests an apply, because another rollback would go further back.
 func (s *Status) resumeCommand(r regions.KnownRun) string {
 	switch command := r.Command; {
-	case command == "quorate rollback" && s.DesiredDigest != "" && r.Sets == s.DesiredDigest && !r.IsScaleOnlyRollback():
+	case command == "quorate rollback" && s.DesiredDigest != "" && r.StatefulSetsDigest == s.DesiredDigest && !r.IsScaleOnlyRollback():
 		return "quorate apply"
 	case slices.Contains([]string{
 		"quorate rollback", "quorate destroy", "quorate certs renew", "quorate certs rotate", "quorate finalize",
@@ -51,7 +51,7 @@ func (s *Status) adjustResumeCommand(next string, r regions.KnownRun, changes []
 	}
 	predatesExpansion := s.topology.Spec.Advertised != "" && slices.ContainsFunc(s.Clusters,
 		func(c ClusterStatus) bool { return c.PendingRemoval })
-	if next == "quorate apply" && predatesExpansion && r.Sets != "" && r.Sets != s.DesiredDigest {
+	if next == "quorate apply" && predatesExpansion && r.StatefulSetsDigest != "" && r.StatefulSetsDigest != s.DesiredDigest {
 		return "quorate apply -f FILE-OF-THAT-RUN"
 	}
 	return next

@@ -29,7 +29,7 @@ func TestResumeCommandNamesTopologyFile(t *testing.T) {
 		s.editStateConfigMaps(func(r *regions.StateConfigMap) { r.Database.Unverified = "20260302T141000Z-0a1b2c" })
 		if test.predatesExpansion {
 			c := &s.topology.Spec.Regions[2].Clusters[0]
-			c.Replicas, c.Leaves, s.topology.Spec.Survive.Failure = 0, true, regions.FailureZone
+			c.Replicas, c.IsBeingRemoved, s.topology.Spec.Survive.Failure = 0, true, regions.FailureZone
 			s.topology.Spec.Advertised = "{pod}.bank.{namespace}.svc.cluster.local"
 		}
 		status := s.buildStatus()
@@ -54,7 +54,7 @@ func TestInterruptedReplaceAllResumesWithAll(t *testing.T) {
 	}
 	assert.Check(t, strings.Contains(plan.SummaryLine(), "Replicas: 2 "), plan.SummaryLine())
 
-	s.observationOf("usw1").State.Record.SetMembershipChange(regions.MembershipChange{
+	s.observationOf("usw1").State.Stored.SetMembershipChange(regions.MembershipChange{
 		Replica: bankReplica("usw1", 2),
 		Kind:    regions.MemberBeingReplaced,
 	})

@@ -18,7 +18,7 @@ func statusWithBackups(now time.Time, backups ...regions.BackupRecord) *Status {
 	var observed []planner.Observation
 	for _, name := range regions.ClusterNames(topology) {
 		record := regions.StateConfigMap{Exists: true, Database: regions.DatabaseRecord{ClusterID: "one"}, Backups: backups}
-		observed = append(observed, planner.Observation{Cluster: name, State: regions.ClusterState{Cluster: name, Record: record}})
+		observed = append(observed, planner.Observation{Cluster: name, State: regions.ClusterState{Cluster: name, Stored: record}})
 	}
 	return NewStatus(topology, observed, now)
 }

@@ -52,7 +52,7 @@ func allStatusCases() map[string]statusCase {
 			s.markNotReady("usw1", 0, 1, 2)
 		}},
 		"data-goes": {condition.PendingDataLoss, func(s *statusFixture) {
-			s.observationOf("use1").State.Claims = []regions.PVCState{{Name: "data-bank-1", Phase: "Bound", Terminating: true}}
+			s.observationOf("use1").State.PVCs = []regions.PVCState{{Name: "data-bank-1", Phase: "Bound", Terminating: true}}
 		}},
 		"exposed": {condition.SurvivalGoalNotMet, func(s *statusFixture) { s.markNotReady("usw1", 2) }},
 		"exposed-without-room": {condition.SurvivalGoalNotMet, func(s *statusFixture) {
@@ -62,7 +62,7 @@ func allStatusCases() map[string]statusCase {
 		"exposed-before-others-join": {condition.SurvivalGoalNotMet, func(s *statusFixture) {
 			for _, cluster := range []string{"usw1", "euw1"} {
 				state := &s.observationOf(cluster).State
-				state.Pods, state.Claims, state.StatefulSets[0].Replicas, state.StatefulSets[0].Partition = nil, nil, 0, 0
+				state.Pods, state.PVCs, state.StatefulSets[0].Replicas, state.StatefulSets[0].Partition = nil, nil, 0, 0
 			}
 		}},
 		"exposed-by-many": {condition.SurvivalGoalNotMet, func(s *statusFixture) { s.markNotReady("usw1", 0, 1, 2) }},
@@ -121,9 +121,9 @@ func allStatusCases() map[string]statusCase {
 		},
 		"set-being-deleted": {condition.NeedsAttention, func(s *statusFixture) {
 			state := &s.observationOf("use1").State
-			state.StatefulSets, state.Ending = nil, []string{"bank"}
+			state.StatefulSets, state.Terminating = nil, []string{"bank"}
 			for n := range state.Pods {
-				state.Pods[n].Loose = &regions.OrphanedPod{}
+				state.Pods[n].Orphaned = &regions.OrphanedPod{}
 			}
 			s.topology.Spec.Survive.Failure = regions.FailureNone
 		}},
@@ -250,7 +250,7 @@ func (s *statusFixture) setRestartProgress(done int) {
 			state.Pods[n].UID, state.Pods[n].ReadySince = "new", s.now.Add(-time.Minute)
 		}
 	}
-	state.Record.Restart = &regions.RestartRecord{Scope: "usw1", Pods: pods}
+	state.Stored.Restart = &regions.RestartRecord{Scope: "usw1", Pods: pods}
 }
 
 func (s *statusFixture) renewLeases(at time.Time) {

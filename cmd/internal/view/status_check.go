@@ -65,7 +65,7 @@ func (s *Status) runActivity(f condition.Facts) RunActivity {
 	out := RunActivity{Active: true}
 	recorded := s.recordedRuns()
 	if at := slices.IndexFunc(recorded, s.isRunActive); at >= 0 {
-		out.Started, out.LastProgress = recorded[at].Started, recorded[at].Told
+		out.Started, out.LastProgress = recorded[at].Started, recorded[at].Updated
 		out.WaitingFor = safety.InferWaitReason(s.topology, s.states, recorded[at], s.Time)
 	}
 	return out

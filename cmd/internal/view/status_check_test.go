@@ -128,8 +128,8 @@ func TestSurvivalCheck(t *testing.T) {
 			s.topology.Spec.Survive.Model, s.topology.Spec.Survive.Failure = regions.ModelNone, regions.FailureNone
 		}, "unknown none no-quorum-model"},
 		"different database IDs": {func(s *statusFixture) {
-			s.observationOf("usw1").State.Record.Database.ClusterID = "second"
-			s.observationOf("euw1").State.Record.Database.ClusterID = "third"
+			s.observationOf("usw1").State.Stored.Database.ClusterID = "second"
+			s.observationOf("euw1").State.Stored.Database.ClusterID = "third"
 		}, "unknown region database-id-conflict"},
 		"a waiting run does not relax the goal": {func(s *statusFixture) {
 			s.topology.Spec.Rollout.Approve = []string{"us-west1"}

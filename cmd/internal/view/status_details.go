@@ -29,10 +29,10 @@ func (p statusPage) paintUnlessInSummary(code, line string) string {
 
 func (p statusPage) clusterDetails(c ClusterStatus) []string {
 	var out []string
-	if e := c.Evacuation; e != nil && e.Doubt != "" {
+	if e := c.Evacuation; e != nil && e.Unconfirmed != "" {
 		out = append(out, p.style.colourise(ansiYellow, fmt.Sprintf("the evacuation state of cluster %s is unclear: %s; run `quorate "+
 			"plan` to see "+
-			"how to resolve it", c.Name, e.Doubt)))
+			"how to resolve it", c.Name, e.Unconfirmed)))
 	} else if e != nil {
 		out = append(out, p.style.colourise(ansiYellow, fmt.Sprintf("cluster %s was evacuated at %s UTC by run %s; its replicas stay "+
 			"stopped "+

@@ -89,7 +89,7 @@ func TestBrokenEndpointIsAWarning(t *testing.T) {
 	status.AddEndpoints(map[string]endpoints.Health{"use1": {State: endpoints.Up}})
 	_, severity := status.Classify()
 	assert.Equal(t, severity, condition.SeverityOK)
-	status.AddEndpoints(map[string]endpoints.Health{"usw1": endpoints.Check(regions.ProxiesState{Exists: true, Wanted: 2}, nil)})
+	status.AddEndpoints(map[string]endpoints.Health{"usw1": endpoints.Check(regions.ProxiesState{Exists: true, Desired: 2}, nil)})
 	_, severity = status.Classify()
 	assert.Equal(t, severity, condition.SeverityWarning)
 	assert.Equal(t, status.CheckSurvival().Result, safety.GoalMet)

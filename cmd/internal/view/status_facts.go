@@ -45,8 +45,8 @@ func (s *Status) collectFacts() condition.Facts {
 	f.MaxUnavailable = max(1, s.topology.Spec.Rollout.MaxUnavailable)
 	f.ToleranceUnknown = s.MissingEvidence == evidence.Replication
 	for _, rule := range s.Replication {
-		if rule.Placing != nil && !rule.Placing.Unknown {
-			f.UnplacedRanges = rule.Placing.String()
+		if rule.Placement != nil && !rule.Placement.Unknown {
+			f.UnplacedRanges = rule.Placement.String()
 		}
 	}
 	for _, c := range s.Clusters {
@@ -93,7 +93,7 @@ func (s *Status) addClusterFacts(f *condition.Facts, c ClusterStatus) {
 		}
 	}
 	switch e := c.Evacuation; {
-	case e != nil && e.Doubt == "":
+	case e != nil && e.Unconfirmed == "":
 		if last := len(f.Evacuated) - 1; last < 0 || f.Evacuated[last].Region != c.Region {
 			f.Evacuated = append(f.Evacuated, condition.EvacuatedRegion{Region: c.Region, Since: e.At})
 		}

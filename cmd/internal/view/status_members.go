@@ -37,7 +37,7 @@ const (
 
 // RetainedPVCStatus is the retained PVC of a removed member.
 type RetainedPVCStatus struct {
-	Claim           string            `json:"claim"`
+	PVC             string            `json:"claim"`
 	Replica         regions.ReplicaID `json:"replica"`
 	Since           time.Time         `json:"since,omitzero"`
 	Size            string            `json:"size,omitempty"`
@@ -47,11 +47,11 @@ type RetainedPVCStatus struct {
 
 func retainedPVCsIn(state regions.ClusterState) []RetainedPVCStatus {
 	var out []RetainedPVCStatus
-	for _, k := range state.Kept {
+	for _, k := range state.RetainedPVCs {
 		if !k.Terminating {
 			out = append(out, RetainedPVCStatus{
-				Claim: k.Claim, Replica: k.Replica, Since: k.Since.UTC(), Size: k.Size,
-				HasOriginalName: k.Left, Staging: k.Staged,
+				PVC: k.PVC, Replica: k.Replica, Since: k.Since.UTC(), Size: k.Size,
+				HasOriginalName: k.HasReplicaName, Staging: k.Staged,
 			})
 		}
 	}
@@ -124,7 +124,7 @@ func (s membersSection) findReplacements() []ReplicaReplacement {
 	for _, r := range s.topology.Replicas() {
 		at := slices.IndexFunc(s.states, func(state regions.ClusterState) bool { return state.Cluster == r.ID.Cluster })
 		evacuated := slices.ContainsFunc(s.Clusters, func(c ClusterStatus) bool { return c.Name == r.ID.Cluster && c.Evacuation != nil })
-		if at < 0 || evacuated || s.states[at].Record.MembershipChangeOf(r.ID) != nil {
+		if at < 0 || evacuated || s.states[at].Stored.MembershipChangeOf(r.ID) != nil {
 			continue
 		}
 		reason, why := s.replacementReason(s.states[at], r.ID)
@@ -164,7 +164,7 @@ func (s membersSection) replacementReason(state regions.ClusterState, id regions
 // joinFailureReason explains why a replica cannot join a database that has a member list, if that is known.
 func joinFailureReason(state regions.ClusterState, id regions.ReplicaID, now time.Time) (reason, why string) {
 	r, members := replicas.Of(state, id), state.Members.ForReplica(id)
-	counted := len(members) > 0 || state.Members == nil && id.Ordinal < state.Record.Returning[id.Pool]
+	counted := len(members) > 0 || state.Members == nil && id.Ordinal < state.Stored.Returning[id.Pool]
 	switch {
 	case len(members.UnstartedVoters()) > 0:
 		return reasonNeverStarted, "it has not started since the installation"
@@ -231,7 +231,7 @@ func describeClusterRemoval(c ClusterStatus) string {
 // unrenamedPVCWarning warns about a retained PVC that still has its original name.
 func unrenamedPVCWarning(cluster string, k RetainedPVCStatus) string {
 	return fmt.Sprintf("PVC %s in %s holds the data of a removed member. Scaling up the StatefulSet manually would start that member "+
-		"again. Delete the PVC with `quorate volumes delete %[2]s/%[1]s`", texts.SafeValue(k.Claim), cluster)
+		"again. Delete the PVC with `quorate volumes delete %[2]s/%[1]s`", texts.SafeValue(k.PVC), cluster)
 }
 
 func (s membersSection) firstUnrenamedPVCWarning() string {

@@ -26,14 +26,14 @@ type MembershipChangeStatus struct {
 // verified it.
 func membershipChangesIn(state regions.ClusterState) []MembershipChangeStatus {
 	var out []MembershipChangeStatus
-	for _, m := range state.Record.Moves {
+	for _, m := range state.Stored.MembershipChanges {
 		if m.Replica.Cluster != state.Cluster {
 			continue // a cluster is trusted only about its own replicas
 		}
 		change, remaining := MembershipChangeStatus{ID: m.Replica, Kind: m.Kind}, state.Members.WithIDs(m.Members)
 		change.Decommissioned = state.Members != nil && len(m.Members) > 0 && len(remaining) == 0
 		for _, member := range remaining {
-			change.DataReplicasLeft += member.Holds
+			change.DataReplicasLeft += member.DataCopies
 		}
 		out = append(out, change)
 	}
@@ -50,9 +50,9 @@ func unrecordedRemovalsIn(cluster string, state regions.ClusterState, observed [
 	var out []MembershipChangeStatus
 	members := observed[at].State.Members
 	for _, m := range members {
-		if m.Replica.Cluster == cluster && state.Record.MembershipChangeOf(m.Replica) == nil &&
+		if m.Replica.Cluster == cluster && state.Stored.MembershipChangeOf(m.Replica) == nil &&
 			slices.Contains(replicas.DecommissioningMember(members, m.Replica), m) {
-			out = append(out, MembershipChangeStatus{ID: m.Replica, Kind: regions.MemberLeaving, DataReplicasLeft: m.Holds})
+			out = append(out, MembershipChangeStatus{ID: m.Replica, Kind: regions.MemberLeaving, DataReplicasLeft: m.DataCopies})
 		}
 	}
 	return out

@@ -56,7 +56,7 @@ func (s *statusFixture) setMemberList(list regions.MemberList, clusters ...strin
 func (s *statusFixture) addLostPVC() {
 	s.markNotReady("usw1", 2)
 	s.observationOf("usw1").State.Pods[2].Phase = "Pending"
-	s.observationOf("usw1").State.Claims = []regions.PVCState{{Name: "datadir-bank-2", Phase: "Lost"}}
+	s.observationOf("usw1").State.PVCs = []regions.PVCState{{Name: "datadir-bank-2", Phase: "Lost"}}
 }
 
 func (s *statusFixture) addCrashLoopingReplica() {
@@ -77,10 +77,10 @@ func (s *statusFixture) addFourthReplica(kind regions.MembershipChangeKind) {
 		s.topology.Spec.Regions[0].Clusters[0].Replicas = 4
 		s.setDatabaseMembers(func(m *regions.DatabaseMember) { m.Learner = true }, pod.ID)
 		s.setMemberList(regions.JoinMemberList(pod.ID, state.Members), "use1")
-		state.Record.SetMembershipChange(regions.MembershipChange{Replica: pod.ID, Kind: kind})
+		state.Stored.SetMembershipChange(regions.MembershipChange{Replica: pod.ID, Kind: kind})
 	case regions.MemberLeaving:
-		s.setDatabaseMembers(func(m *regions.DatabaseMember) { m.Leaving, m.Holds = true, 412 }, pod.ID)
-		state.Record.SetMembershipChange(regions.MembershipChange{
+		s.setDatabaseMembers(func(m *regions.DatabaseMember) { m.Removing, m.DataCopies = true, 412 }, pod.ID)
+		state.Stored.SetMembershipChange(regions.MembershipChange{
 			Replica: pod.ID, Kind: kind,
 			Members: state.Members.ForReplica(pod.ID).IDs(),
 		})
@@ -99,7 +99,7 @@ func memberStatusCases() map[string]statusCase {
 		"node-gone": {condition.NeedsReplacement, func(s *statusFixture) {
 			surviveZone(s)
 			s.addLostPVC()
-			s.observationOf("usw1").State.Claims = []regions.PVCState{{Name: "datadir-bank-2", Phase: "Bound", NodeGone: "n2"}}
+			s.observationOf("usw1").State.PVCs = []regions.PVCState{{Name: "datadir-bank-2", Phase: "Bound", NodeGone: "n2"}}
 		}},
 		"empty-disk": {condition.NeedsReplacement, (*statusFixture).addCrashLoopingReplica},
 		"never-started": {condition.NeedsReplacement, func(s *statusFixture) {
@@ -126,19 +126,19 @@ func memberStatusCases() map[string]statusCase {
 		}},
 		"cluster-leaves": {condition.NeedsAttention, func(s *statusFixture) {
 			c := &s.topology.Spec.Regions[2].Clusters[0]
-			c.Replicas, c.Leaves, s.topology.Spec.Survive.Failure = 0, true, regions.FailureZone
+			c.Replicas, c.IsBeingRemoved, s.topology.Spec.Survive.Failure = 0, true, regions.FailureZone
 		}},
 		"unwanted": {condition.NeedsAttention, func(s *statusFixture) { s.addFourthReplica("") }},
 		"kept": {condition.Healthy, func(s *statusFixture) {
-			s.observationOf("use1").State.Kept = []regions.RetainedVolume{{
-				Claim:   "kept-datadir-bank-3-v0a1b2c3d",
+			s.observationOf("use1").State.RetainedPVCs = []regions.RetainedVolume{{
+				PVC:     "kept-datadir-bank-3-v0a1b2c3d",
 				Replica: bankReplica("use1", 3), Size: "1Gi",
 			}}
 		}},
 		"left-claim": {condition.NeedsAttention, func(s *statusFixture) {
-			s.observationOf("use1").State.Kept = []regions.RetainedVolume{{
-				Claim: "datadir-bank-3", Replica: bankReplica("use1", 3),
-				Left: true,
+			s.observationOf("use1").State.RetainedPVCs = []regions.RetainedVolume{{
+				PVC: "datadir-bank-3", Replica: bankReplica("use1", 3),
+				HasReplicaName: true,
 			}}
 		}},
 	}
@@ -148,8 +148,8 @@ func membershipChangeStatusCases() map[string]statusCase {
 	scaleDown := regions.Change{Kind: regions.ChangeReplicas, Where: "use1", From: "4", To: "3"}
 	replaced := func(s *statusFixture, outcome regions.Outcome) {
 		s.addCrashLoopingReplica()
-		s.observationOf("usw1").State.Claims = []regions.PVCState{{Name: "datadir-bank-2", Phase: "Bound", Terminating: true}}
-		s.observationOf("usw1").State.Record.SetMembershipChange(regions.MembershipChange{
+		s.observationOf("usw1").State.PVCs = []regions.PVCState{{Name: "datadir-bank-2", Phase: "Bound", Terminating: true}}
+		s.observationOf("usw1").State.Stored.SetMembershipChange(regions.MembershipChange{
 			Replica: bankReplica("usw1", 2),
 			Kind:    regions.MemberBeingReplaced,
 		})
@@ -239,7 +239,7 @@ func TestStatusAfterInterruptedForcedRemoval(t *testing.T) {
 	build := func(change func(*regions.DatabaseMember), unreachable string) *Status {
 		s := newStatusFixture(t)
 		s.markNotReady("euw1", 0)
-		s.observationOf("euw1").State.Claims = []regions.PVCState{{Name: "datadir-bank-0", Phase: "Bound"}}
+		s.observationOf("euw1").State.PVCs = []regions.PVCState{{Name: "datadir-bank-0", Phase: "Bound"}}
 		s.recordRun("quorate apply", regions.OutcomeInterrupted, regions.Change{Kind: regions.ChangeClusterRemoved, Where: "euw1"})
 		s.setDatabaseMembers(change, id)
 		if unreachable != "" {
@@ -248,10 +248,10 @@ func TestStatusAfterInterruptedForcedRemoval(t *testing.T) {
 		return s.buildStatus()
 	}
 	for _, unreachable := range []string{"", "no route"} {
-		status := build(func(m *regions.DatabaseMember) { m.Leaving, m.Holds = true, 7 }, unreachable)
+		status := build(func(m *regions.DatabaseMember) { m.Removing, m.DataCopies = true, 7 }, unreachable)
 		assert.DeepEqual(t, status.MembershipChanges, []MembershipChangeStatus{{ID: id, Kind: regions.MemberLeaving, DataReplicasLeft: 7}})
 		assert.Equal(t, len(status.Replacements), 0)
 	}
-	status := build(func(m *regions.DatabaseMember) { m.Gone = true }, "")
+	status := build(func(m *regions.DatabaseMember) { m.Removed = true }, "")
 	assert.Assert(t, len(status.Replacements) == 1 && status.Replacements[0].Reason == reasonMemberRemoved, "%+v", status.Replacements)
 }

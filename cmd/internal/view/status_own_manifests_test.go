@@ -23,7 +23,7 @@ func statusWithOwnManifests(t *testing.T, record regions.StateConfigMap) *Status
 	var observed []planner.Observation
 	for _, r := range topology.Replicas() {
 		observed = append(observed, planner.Observation{Cluster: r.ID.Cluster, State: regions.ClusterState{
-			Cluster: r.ID.Cluster, Record: record,
+			Cluster: r.ID.Cluster, Stored: record,
 			StatefulSets: []regions.StatefulSetState{{Name: "db", Replicas: 1, Partition: 1, Generation: 1, ObservedGeneration: 1}},
 			Pods:         []regions.PodState{{ID: r.ID, UID: r.ID.Cluster, Phase: "Running", Ready: true, IPs: []string{"10.0.0.1"}}},
 		}})

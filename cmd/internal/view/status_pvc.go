@@ -15,7 +15,7 @@ import (
 // VolumeStatus is a volume that differs from the topology.
 type VolumeStatus struct {
 	ID           regions.ReplicaID      `json:"id"`
-	Claim        string                 `json:"claim"`
+	PVC          string                 `json:"claim"`
 	Fit          regions.VolumeMismatch `json:"fit"`
 	Size         string                 `json:"size,omitempty"` // of the file system
 	Requested    string                 `json:"asks"`           // the size in the PVC's spec
@@ -59,8 +59,8 @@ func (f volumeDriftSection) comparePoolVolumes(state regions.ClusterState, p *Po
 			continue
 		}
 		out := VolumeStatus{
-			ID: v.Replica, Claim: v.Claim.Name, Fit: v.Mismatch(), Size: v.Claim.Capacity, Requested: v.Claim.Size, Desired: v.Want.Size,
-			Class: v.Claim.Class, DesiredClass: v.Want.Class, Stage: v.Claim.Resize.Stage, DriverMessage: v.Claim.Resize.Answer,
+			ID: v.Replica, PVC: v.PVC.Name, Fit: v.Mismatch(), Size: v.PVC.Capacity, Requested: v.PVC.Size, Desired: v.Want.Size,
+			Class: v.PVC.Class, DesiredClass: v.Want.Class, Stage: v.PVC.Resize.Stage, DriverMessage: v.PVC.Resize.Message,
 		}
 		if templatesUpdated := sts != nil && !p.ClaimTemplatesDiffer; out.Fit == regions.VolumeTooSmall {
 			f.adviseExpansion(&out, v, templatesUpdated, planner.NeedsRemount(f.s.topology, state, v, f.s.Time))
@@ -73,7 +73,7 @@ func (f volumeDriftSection) comparePoolVolumes(state regions.ClusterState, p *Po
 
 // adviseExpansion suggests how to fix a volume that is too small.
 func (f volumeDriftSection) adviseExpansion(out *VolumeStatus, v regions.Volume, templatesUpdated, needsRemount bool) {
-	resize := v.Claim.Resize
+	resize := v.PVC.Resize
 	out.Command, out.hint = "quorate apply", "run `quorate apply` to resume"
 	switch {
 	case needsRemount:
@@ -151,7 +151,7 @@ func (f volumeDriftSection) collectFacts() *condition.VolumeMismatch {
 }
 
 func (v VolumeStatus) detailLine() string {
-	return "PVC " + v.ID.Cluster + "/" + texts.SafeValue(v.Claim) + " " + v.describeDifference()
+	return "PVC " + v.ID.Cluster + "/" + texts.SafeValue(v.PVC) + " " + v.describeDifference()
 }
 
 func describeOutdatedClaimTemplates(cluster string, p PoolStatus) string {

@@ -72,7 +72,7 @@ func (s *statusFixture) setDesiredVolumes(size, class string) {
 		state := &s.observed[i].State
 		state.StatefulSets[0].Volumes = []regions.VolumeTemplate{{Name: "datadir", Size: "10Gi", Class: "standard"}}
 		for n := range 3 {
-			state.Claims = append(state.Claims, regions.PVCState{
+			state.PVCs = append(state.PVCs, regions.PVCState{
 				Name: fmt.Sprint("datadir-bank-", n), Phase: "Bound", Size: "10Gi", Capacity: "10Gi", Class: "standard",
 			})
 		}
@@ -92,7 +92,7 @@ func (s *statusFixture) setDesiredVolumes(size, class string) {
 func (s *statusFixture) setExpansionProgress(expanded int, next regions.Resize) {
 	s.setDesiredVolumes("20Gi", "standard")
 	for n := range min(expanded+1, 9) {
-		pvc := &s.observed[n/3].State.Claims[n%3]
+		pvc := &s.observed[n/3].State.PVCs[n%3]
 		if pvc.Size = "20Gi"; n < expanded {
 			pvc.Capacity = "20Gi"
 		} else {
@@ -139,7 +139,7 @@ func volumeStatusCases() map[string]statusCase {
 			s.recordRun("quorate apply", "", storage)
 		}},
 		"volumes-failed": {condition.RunIncomplete, func(s *statusFixture) {
-			s.setExpansionProgress(4, regions.Resize{Stage: regions.ResizeFailed, Answer: "rpc error: quota SSD_TOTAL_GB exceeded"})
+			s.setExpansionProgress(4, regions.Resize{Stage: regions.ResizeFailed, Message: "rpc error: quota SSD_TOTAL_GB exceeded"})
 			s.recordRun("quorate apply", regions.OutcomeFailed, storage)
 			s.observationOf("use1").State.Lease = nil
 		}},
@@ -149,7 +149,7 @@ func volumeStatusCases() map[string]statusCase {
 			state := &s.observationOf("use1").State
 			state.StatefulSets = nil
 			for n := range state.Pods {
-				state.Pods[n].Loose = &regions.OrphanedPod{}
+				state.Pods[n].Orphaned = &regions.OrphanedPod{}
 			}
 			s.topology.Spec.Survive.Failure = regions.FailureNone
 		}},

@@ -134,7 +134,7 @@ func (s quorumSection) regionsWithoutVoters() []string {
 	voting := lists.Map(group.Voters(), func(id regions.ReplicaID) string { return s.topology.RegionOf(id.Cluster) })
 	lost := lists.Filter(s.Clusters, func(c ClusterStatus) bool {
 		return !slices.Contains(voting, c.Region) &&
-			slices.ContainsFunc(s.states, func(state regions.ClusterState) bool { return state.Record.Clusters[c.Name] != "" })
+			slices.ContainsFunc(s.states, func(state regions.ClusterState) bool { return state.Stored.Clusters[c.Name] != "" })
 	})
 	isReachable := func(cluster string) bool { return slices.Contains(reachable, cluster) }
 	canLock := regions.ObservedLockQuorum(s.topology, s.states).UnmetQuorum(isReachable) == nil
@@ -209,7 +209,7 @@ const splitBrainTolerance = "none (split brain)"
 // does not claim that the quorum is lost.
 func DescribeObservedTolerance(t regions.FaultTolerance, hasUnreachable bool) string {
 	if hasUnreachable && !t.HasQuorum() {
-		return fmt.Sprintf("unknown (quorum margin %d without the unreachable replicas)", t.Slack)
+		return fmt.Sprintf("unknown (quorum margin %d without the unreachable replicas)", t.QuorumMargin)
 	}
 	return t.String()
 }

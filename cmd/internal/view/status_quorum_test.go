@@ -36,14 +36,14 @@ spec:
 	for i := range s.observed {
 		state := &s.observed[i].State
 		state.Pods, state.StatefulSets[0].Replicas, state.StatefulSets[0].Partition = state.Pods[:1], 1, 1
-		state.Pods[0].Image, state.Record.Clusters = topology.Spec.Image, map[string]string{"use1": "1", "usw1": "2", "euw1": "3"}
+		state.Pods[0].Image, state.Stored.Clusters = topology.Spec.Image, map[string]string{"use1": "1", "usw1": "2", "euw1": "3"}
 	}
 }
 
 // report adds the report of a cluster's first replica. Without voters, its member list has all three clusters.
 func (s *statusFixture) report(cluster string, serves bool, voters ...string) *regions.ReplicaReport {
 	r := regions.ReplicaReport{
-		Replica: regions.ReplicaID{Cluster: cluster, Pool: "bank"}, Serves: serves, HasLeader: serves, NoLeader: !serves,
+		Replica: regions.ReplicaID{Cluster: cluster, Pool: "bank"}, HasQuorumRead: serves, HasLeader: serves, NoLeader: !serves,
 		DatabaseID: "1d5d25b8", MemberID: cluster, Revision: int64(100 + len(voters)),
 	}
 	if len(voters) == 0 {
@@ -121,7 +121,7 @@ func quorumStatusCases() map[string]statusCase {
 			s.report("use1", true).Members[2].Learner = true
 			s.report("usw1", true).Members[2].Learner = true
 			learner := s.report("euw1", true)
-			learner.Serves, learner.Learner, learner.Members = false, true, nil
+			learner.HasQuorumRead, learner.Learner, learner.Members = false, true, nil
 		}},
 		"restored-manually": {condition.DatabaseIDChanged, func(s *statusFixture) {
 			for _, o := range s.observed {
@@ -140,7 +140,7 @@ func quorumStatusCases() map[string]statusCase {
 		}},
 		"fenced": {condition.ClusterFenced, func(s *statusFixture) {
 			state := &s.observationOf("euw1").State
-			state.Record.Restore, state.Pods, state.StatefulSets[0].Replicas = &regions.RestoreRecord{Phase: regions.RestoreFenced}, nil, 0
+			state.Stored.Restore, state.Pods, state.StatefulSets[0].Replicas = &regions.RestoreRecord{Phase: regions.RestoreFenced}, nil, 0
 		}},
 	}
 	for name, c := range cases {

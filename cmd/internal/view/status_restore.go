@@ -32,7 +32,7 @@ type RestoreStatus struct {
 func newRestoreStatus(states []regions.ClusterState) *RestoreStatus {
 	var latest *regions.RestoreRecord
 	for _, state := range states {
-		switch r := state.Record.Restore; {
+		switch r := state.Stored.Restore; {
 		case r == nil || r.Phase == regions.RestoreFenced:
 		case latest == nil, r.IsUnfinished() && !latest.IsUnfinished(), r.IsUnfinished() == latest.IsUnfinished() && r.At.After(latest.At):
 			latest = r

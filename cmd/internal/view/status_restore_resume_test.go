@@ -12,7 +12,7 @@ func TestInterruptedUndoIsResumedWithUndo(t *testing.T) {
 	t.Parallel()
 	record := &regions.RestoreRecord{Phase: regions.RestoreDone, Undone: true, Run: "undo"}
 	s := &Status{topology: &regions.Topology{}}
-	s.Restore = newRestoreStatus([]regions.ClusterState{{Record: regions.StateConfigMap{Restore: record}}})
+	s.Restore = newRestoreStatus([]regions.ClusterState{{Stored: regions.StateConfigMap{Restore: record}}})
 	for id, want := range map[string]string{"undo": "quorate backup restore --undo", "later-restore": "quorate backup restore FILE"} {
 		var run regions.KnownRun
 		run.ID, run.Command = id, "quorate backup restore"

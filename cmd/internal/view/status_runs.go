@@ -62,7 +62,7 @@ func (s *Status) findUnfinishedRun(f condition.Facts, last regions.KnownRun) *co
 		return out
 	}
 	if r := s.restartProgress(); r != nil {
-		r.StartedBy, r.StoppedAt, r.Outcome = last.Who, ended, how
+		r.StartedBy, r.StoppedAt, r.Outcome = last.User, ended, how
 		if !strings.HasSuffix(last.Command, " restart") || how == "" {
 			r.StartedBy, r.StoppedAt, r.Outcome = "", time.Time{}, "is not finished"
 		}
@@ -111,13 +111,13 @@ func describeEarlyExit(r regions.KnownRun) (at time.Time, how string) {
 	if r.ID == "" {
 		return at, ""
 	}
-	return r.Told, "has probably crashed; it last reported progress"
+	return r.Updated, "has probably crashed; it last reported progress"
 }
 
 // hasPartialChanges reports whether the clusters show that a run ended early. If run is empty, locks are ignored.
 func (s *Status) hasPartialChanges(f condition.Facts, run string) bool {
 	return f.CanRollBack || f.Outdated+len(f.Missing) > 0 || slices.ContainsFunc(s.states, func(state regions.ClusterState) bool {
-		record, lease := state.Record, state.Lease
+		record, lease := state.Stored, state.Lease
 		return record.Database.Unverified != "" || record.Trust.Unproven != "" || lease != nil && lease.Holder == run && run != "" ||
 			slices.ContainsFunc(state.StatefulSets, func(sts regions.StatefulSetState) bool {
 				return sts.Partition < sts.Replicas && !planner.IsPartitionReleased(state, sts)
@@ -128,7 +128,7 @@ func (s *Status) hasPartialChanges(f condition.Facts, run string) bool {
 // describeRun derives a run's activity and progress from the clusters.
 func (s *Status) describeRun(f condition.Facts, r regions.KnownRun) *condition.RunProgress {
 	changes := regions.RecordedChanges(s.states, r.ID)
-	out := &condition.RunProgress{StartedBy: r.Who, StartedAt: r.Started, ResumeCommand: s.resumeCommand(r)}
+	out := &condition.RunProgress{StartedBy: r.User, StartedAt: r.Started, ResumeCommand: s.resumeCommand(r)}
 	out.Operation, out.Target = inferRunActivity(f, r.Command, changes)
 	membersSection{s}.refineRunFromMembershipChanges(out)
 	if out.ResumeCommand = s.adjustResumeCommand(out.ResumeCommand, r, changes); out.ChangesMembership {
@@ -210,7 +210,7 @@ func newUpdatedPredicate(changes []regions.Change) func(ReplicaStatus) bool {
 func (s *Status) restartProgress() *condition.RunProgress {
 	var out *condition.RunProgress
 	for _, state := range s.states {
-		record := state.Record.Restart
+		record := state.Stored.Restart
 		if record == nil {
 			continue
 		}

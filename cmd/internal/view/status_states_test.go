@@ -59,7 +59,7 @@ spec:
 	for _, c := range topology.OrderedClusters() {
 		state := regions.ClusterState{
 			Cluster: c.Name, Region: topology.RegionOf(c.Name), ServerVersion: "v1.37.2", NamespaceExists: true,
-			Record: regions.StateConfigMap{Exists: true, Database: regions.DatabaseRecord{ClusterID: "1d5d25b8", Installed: "run"}},
+			Stored: regions.StateConfigMap{Exists: true, Database: regions.DatabaseRecord{ClusterID: "1d5d25b8", Installed: "run"}},
 			StatefulSets: []regions.StatefulSetState{{
 				Name: "bank", Replicas: 3, Partition: 3, Generation: 1, ObservedGeneration: 1, CurrentRevision: "r1", UpdateRevision: "r1",
 			}},
@@ -101,16 +101,16 @@ func (s *statusFixture) markUnreachable(clusters ...string) {
 
 func (s *statusFixture) editStateConfigMaps(change func(*regions.StateConfigMap)) {
 	for i := range s.observed {
-		change(&s.observed[i].State.Record)
+		change(&s.observed[i].State.Stored)
 	}
 }
 
 // recordRun records a run that started 20 minutes ago. Without an outcome, it is active and holds the lock.
 func (s *statusFixture) recordRun(command string, outcome regions.Outcome, changes ...regions.Change) {
 	run := regions.RunRecord{
-		ID: "20260302T141000Z-0a1b2c", Who: "ana@laptop", Command: command, Started: s.minutesAgo(20), Told: s.minutesAgo(2), Steps: 34,
+		ID: "20260302T141000Z-0a1b2c", User: "ana@laptop", Command: command, Started: s.minutesAgo(20), Updated: s.minutesAgo(2), Steps: 34,
 		Done:    12,
-		Outcome: outcome, Sets: "sets",
+		Outcome: outcome, StatefulSetsDigest: "sets",
 	}
 	if outcome != "" {
 		run.Ended = s.minutesAgo(2)

@@ -85,7 +85,7 @@ func TestStatusDetectsMissingInstallation(t *testing.T) {
 	t.Parallel()
 	topology, _ := load.Parse([]byte(twoRegionTopologyYAML), "topology.yaml")
 	for name, disks := range map[string]int{"nothing": 0, "a disk": 1} {
-		state := regions.ClusterState{Cluster: "use1", Claims: make([]regions.PVCState, disks)}
+		state := regions.ClusterState{Cluster: "use1", PVCs: make([]regions.PVCState, disks)}
 		s := NewStatus(topology, []planner.Observation{{Cluster: "use1", State: state}, {Cluster: "usw1"}}, time.Unix(0, 0))
 		if s.isNotInstalled() != (disks == 0) {
 			t.Errorf("%s: nothing is there: %v", name, s.isNotInstalled())
@@ -101,7 +101,7 @@ func TestStatusShowsTerminatingObjects(t *testing.T) {
 		Cluster: "use1", NamespaceTerminating: true,
 		StatefulSets: []regions.StatefulSetState{{Name: "bank", Replicas: 1, Generation: 1, ObservedGeneration: 1}},
 		Pods:         []regions.PodState{{ID: id, Phase: "Running", Ready: true, IPs: []string{"10.0.0.1"}}},
-		Claims:       []regions.PVCState{{Name: "data-bank-0", Phase: "Bound", Terminating: true}},
+		PVCs:         []regions.PVCState{{Name: "data-bank-0", Phase: "Bound", Terminating: true}},
 	}
 	s := NewStatus(topology, []planner.Observation{{Cluster: "use1", State: state}}, time.Unix(0, 0))
 	if c := s.Clusters[0]; !c.NamespaceTerminating || c.Pools[0].Members[0].VolumeAtRisk == "" || !c.Pools[0].Members[0].Ready {
@@ -117,7 +117,7 @@ func TestStatusShowsOrphanedPods(t *testing.T) {
 	t.Parallel()
 	pod := regions.PodState{
 		ID: regions.ReplicaID{Cluster: "use1", Pool: "bank"}, Phase: "Running", Ready: true,
-		Loose: &regions.OrphanedPod{},
+		Orphaned: &regions.OrphanedPod{},
 	}
 	state := regions.ClusterState{Cluster: "use1", Pods: []regions.PodState{pod}}
 	s := &Status{topology: &regions.Topology{}, podIPs: map[string][]string{}}
@@ -125,7 +125,7 @@ func TestStatusShowsOrphanedPods(t *testing.T) {
 		len(got.Members) != 1 || !got.Members[0].Ready {
 		t.Errorf("with a pod: %+v", got)
 	}
-	state.Pods, state.Record.Database.Installed = nil, "run"
+	state.Pods, state.Stored.Database.Installed = nil, "run"
 	if got := s.newPoolStatus(state, regions.PoolSize{Name: "bank", Replicas: 3}); got.PartitionState != "gone" {
 		t.Errorf("without pods: %+v", got)
 	}
@@ -141,8 +141,8 @@ func TestRestorableRegions(t *testing.T) {
 		t.Fatal(errs)
 	}
 	evacuated := regions.StateConfigMap{Evacuations: map[string]regions.Evacuation{"use1": {On: true, By: "run", At: time.Unix(0, 1)}}}
-	east := planner.Observation{Cluster: "use1", State: regions.ClusterState{Cluster: "use1", Region: "east", Record: evacuated}}
-	west := planner.Observation{Cluster: "usw1", State: regions.ClusterState{Cluster: "usw1", Region: "west", Record: evacuated}}
+	east := planner.Observation{Cluster: "use1", State: regions.ClusterState{Cluster: "use1", Region: "east", Stored: evacuated}}
+	west := planner.Observation{Cluster: "usw1", State: regions.ClusterState{Cluster: "usw1", Region: "west", Stored: evacuated}}
 	unreachable := func(o planner.Observation) planner.Observation {
 		return planner.Observation{Cluster: o.Cluster, Unreachable: "connection refused"}
 	}

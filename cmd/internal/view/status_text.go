@@ -157,7 +157,7 @@ func (p statusPage) clusterState(c ClusterStatus) string {
 		return p.style.colourise(ansiRed, "Fenced")
 	case c.NamespaceTerminating:
 		return p.style.colourise(ansiRed, "NamespaceTerminating")
-	case c.Evacuation != nil && c.Evacuation.Doubt == "":
+	case c.Evacuation != nil && c.Evacuation.Unconfirmed == "":
 		return p.style.colourise(ansiYellow, "Evacuated")
 	case c.PendingRemoval:
 		return p.style.colourise(ansiYellow, "PendingRemoval")

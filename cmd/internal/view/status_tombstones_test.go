@@ -15,7 +15,7 @@ import (
 // recoverInEurope leaves the state of a recovery without the two US clusters, which the topology still lists.
 func (s *statusFixture) recoverInEurope() {
 	s.useThreeEtcdMembers()
-	survivor := &s.observationOf("euw1").State.Record
+	survivor := &s.observationOf("euw1").State.Stored
 	for _, name := range []string{"use1", "usw1"} {
 		state := &s.observationOf(name).State
 		state.UID, state.Namespace = survivor.Clusters[name], "bank"
@@ -84,7 +84,7 @@ func tombstoneStatusCases() map[string]statusCase {
 			s.recoverInEurope()
 			s.reports = nil
 			for _, name := range []string{"use1", "usw1"} {
-				record := &s.observationOf(name).State.Record
+				record := &s.observationOf(name).State.Stored
 				record.Tombstones = regions.Tombstones{{Name: "euw1", Region: "europe-west1", Namespace: "bank"}}
 			}
 		}},

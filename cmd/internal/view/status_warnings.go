@@ -61,7 +61,7 @@ func (s *Status) firstOtherProblem(f condition.Facts) string {
 		switch {
 		case c.PendingRemoval:
 			return describeClusterRemoval(c)
-		case c.Evacuation != nil && c.Evacuation.Doubt != "":
+		case c.Evacuation != nil && c.Evacuation.Unconfirmed != "":
 			return "the clusters disagree on whether region " + c.Region + " is evacuated; run `quorate plan` to see how to resolve it"
 		case c.Lease != nil && c.Lease.Expired:
 			return "the lock in " + c.Name + " has expired, so its holder has probably crashed. The next run takes over the lock " +

@@ -15,23 +15,24 @@ func DescribeStepFaultTolerance(step planner.Step) string {
 // describeStepFaultTolerance also shows after, the fault tolerance after the step's checks. For a non-disruptive membership change, it
 // describes the resulting state.
 func (s Style) describeStepFaultTolerance(step planner.Step, after *regions.FaultTolerance) string {
-	if step.Exposure == nil || !step.Traits().Counts || step.Disruptive() {
-		return s.describeToleratedFailure(step.Exposure, after)
+	if step.FaultTolerance == nil || !step.Traits().Counts || step.Disruptive() {
+		return s.describeToleratedFailure(step.FaultTolerance, after)
 	}
-	if !step.Exposure.HasQuorum() {
+	if !step.FaultTolerance.HasQuorum() {
 		return s.colourise(ansiRed, "no quorum after this step")
 	}
-	if step.Exposure.LargestTolerated() == regions.FailureNone {
+	if step.FaultTolerance.LargestTolerated() == regions.FailureNone {
 		return s.colourise(ansiYellow, "no further failure is tolerated after this step")
 	}
-	return "the loss of one " + s.largestFailureDomain(*step.Exposure) + " is tolerated after this step" + step.Exposure.Condition()
+	return "the loss of one " + s.largestFailureDomain(*step.FaultTolerance) + " is tolerated after this step" +
+		step.FaultTolerance.Condition()
 }
 
 // DescribeFinalFaultTolerance describes the fault tolerance after the plan's membership changes, or returns "" if it has none.
 func DescribeFinalFaultTolerance(p *planner.Plan) string {
 	for _, step := range slices.Backward(p.Steps) {
-		if step.Traits().Counts && step.Exposure != nil && !step.Payload.Replaces {
-			return step.Exposure.String()
+		if step.Traits().Counts && step.FaultTolerance != nil && !step.Payload.Replaces {
+			return step.FaultTolerance.String()
 		}
 	}
 	return ""

@@ -67,7 +67,7 @@ func (fakeCluster) UpdateWebhookReport(context.Context, kube.Scope, func(*region
 
 type noBudget struct{}
 
-func (noBudget) Hold(context.Context, string) error                               { return nil }
+func (noBudget) Block(context.Context, string) error                              { return nil }
 func (noBudget) Release(context.Context) error                                    { return nil }
 func (noBudget) Lift(context.Context, regions.ReplicaID, string, ...string) error { return nil }
 

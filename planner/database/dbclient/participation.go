@@ -55,7 +55,8 @@ func (c Client) queryParticipation(ctx context.Context, h profiles.Hooks, pod Po
 	}
 	outputs := c.runReportHooks(ctx, pod, h.QuorumRead, status, h.Acknowledgements)
 	quorum := dboutput.ReadQuorum(h, pod.ID, outputs[0], outputs[1])
-	own := regions.ReplicaReport{Serves: quorum.Serves, NoLeader: !quorum.Serves && quorum.Problem == "", Problem: quorum.Problem}
+	own := regions.ReplicaReport{HasQuorumRead: quorum.HasQuorumRead, NoLeader: !quorum.HasQuorumRead &&
+		quorum.Problem == "", Problem: quorum.Problem}
 	if h.OwnStatus != nil { // it still shows a vote while an alarm fails all reads
 		own = dboutput.ReadOwnStatus(*h.OwnStatus, pod.ID, outputs[1], outputs[0])
 	}
@@ -80,7 +81,7 @@ func (c Client) findMissingData(ctx context.Context, p profiles.Profile, pod Pod
 	}
 	run := func(hook profiles.Hook) (string, error) { return c.query(ctx, pod, hook) }
 	members, err := planner.QueryMembers(c.Topology, p.Members, run, all...)
-	own := slices.IndexFunc(members, func(m regions.DatabaseMember) bool { return m.Replica == pod.ID && !m.Gone })
+	own := slices.IndexFunc(members, func(m regions.DatabaseMember) bool { return m.Replica == pod.ID && !m.Removed })
 	switch older := replicas.Unidentified(members[:max(own, 0)]); { // the newest member is listed last
 	case err != nil:
 		into.MayLackData = "cannot list the members: " + err.Error()
@@ -90,7 +91,7 @@ func (c Client) findMissingData(ctx context.Context, p profiles.Profile, pod Pod
 		into.MayLackData = "may have replaced dead member " + older[0].ID + ": decommission that member with `quorate client`"
 	}
 	for _, m := range members {
-		if !m.Live && !m.Gone && m.Replica != (regions.ReplicaID{}) && c.Topology.IsVotingPool(m.Replica.Pool) {
+		if !m.Live && !m.Removed && m.Replica != (regions.ReplicaID{}) && c.Topology.IsVotingPool(m.Replica.Pool) {
 			into.Dead = append(into.Dead, regions.Member{ID: m.Replica, Region: c.Topology.RegionOf(m.Replica.Cluster)})
 		}
 	}

@@ -65,7 +65,7 @@ func (c Client) ReportsIfIdentitiesDiffer(ctx context.Context, p profiles.Profil
 	}
 	mu.Unlock()
 	reported := lists.Map(identities, func(r regions.ReplicaReport) string { return r.DatabaseID })
-	recorded := lists.Map(states, func(s regions.ClusterState) string { return s.Record.Database.ClusterID })
+	recorded := lists.Map(states, func(s regions.ClusterState) string { return s.Stored.Database.ClusterID })
 	switch {
 	case hasSeveralIDs(reported) || quorum.HasSeparateMemberLists(identities):
 		reports := c.ReplicaReports(ctx, p, states)
@@ -195,7 +195,7 @@ func (c Client) reportFromOwnStatus(ctx context.Context, p profiles.Profile, pod
 	own := p.Hooks.OwnStatus
 	outputs := c.runReportHooks(ctx, pod, &own.Status, &own.Members, p.Hooks.QuorumRead)
 	report := dboutput.ReadOwnStatus(*own, pod.ID, outputs[0], outputs[2])
-	if c.statusDiagnosis != nil && report.HasLeader && !report.Serves && !report.Learner && hasTimedOut(outputs[2]) {
+	if c.statusDiagnosis != nil && report.HasLeader && !report.HasQuorumRead && !report.Learner && hasTimedOut(outputs[2]) {
 		report.HasLeader = false // a member that is blocked on its volume names its last leader for ever
 	}
 	report.Members = c.parseMembers(p, outputs[1], all)
@@ -215,7 +215,8 @@ func (c Client) reportFromQuorumHooks(ctx context.Context, p profiles.Profile, p
 	outputs := c.runQuorumHooks(ctx, p, pod)
 	status := dboutput.ReadQuorum(p.Hooks, pod.ID, outputs[0], outputs[1])
 	report := regions.ReplicaReport{
-		Replica: pod.ID, Serves: status.Serves, NoLeader: !status.Serves && status.Problem == "", Problem: status.Problem,
+		Replica: pod.ID, HasQuorumRead: status.HasQuorumRead, NoLeader: !status.HasQuorumRead &&
+			status.Problem == "", Problem: status.Problem,
 		Unqueried: !slices.ContainsFunc(outputs, func(o dboutput.Output) bool { return o.Failure == "" }),
 		Members:   c.parseMembers(p, outputs[3], all),
 	}

@@ -92,7 +92,7 @@ func TestReportsOfRealEtcd(t *testing.T) {
 			e := newRecordedEtcd(t, version, situation)
 			r := e.client.ReplicaReports(t.Context(), e.profile, e.states)[0]
 			got := summary{
-				r.Serves, r.NoLeader, r.HasLeader, r.Learner, r.Unqueried, r.Problem != "", r.DatabaseID != "" && r.MemberID != "",
+				r.HasQuorumRead, r.NoLeader, r.HasLeader, r.Learner, r.Unqueried, r.Problem != "", r.DatabaseID != "" && r.MemberID != "",
 				r.Revision, len(r.Members),
 			}
 			assert.Equal(t, got, want, "%s: %s", version, situation)
@@ -195,7 +195,7 @@ func TestMatchingIdentitiesCostOneCommandPerMember(t *testing.T) {
 	assert.Assert(t, err != nil, "the third cluster reported no ID")
 	assert.Equal(t, e.commands, 3)
 
-	e.states[0].Record.Database.ClusterID = "1"
+	e.states[0].Stored.Database.ClusterID = "1"
 	reports, _ = e.client.ReportsIfIdentitiesDiffer(t.Context(), e.profile, e.states)
 	assert.Equal(t, len(reports), 3)
 }

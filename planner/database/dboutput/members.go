@@ -63,8 +63,8 @@ func parseMemberRow(query profiles.MemberTable, r tableRow) regions.DatabaseMemb
 	}
 	m.Host, _, _ = strings.Cut(m.Host, ":")
 	if query.State != "" {
-		m.Leaving, m.Gone = r.columnText(query.State) == query.Removing, r.columnText(query.State) == query.Removed
+		m.Removing, m.Removed = r.columnText(query.State) == query.Removing, r.columnText(query.State) == query.Removed
 	}
-	m.Holds, _ = r.columnInt(query.DataCopies)
+	m.DataCopies, _ = r.columnInt(query.DataCopies)
 	return m
 }

@@ -92,10 +92,10 @@ func TestReadMembersFromCockroachDBOutput(t *testing.T) {
 		"1,a:26257,t,73,active\n2,b:26257,t,39,decommissioning\n3,c:26257,f,NULL,active\n4,NULL,f,NULL,decommissioned\n")
 	assert.NilError(t, err)
 	assert.DeepEqual(t, got, regions.DatabaseMembers{
-		{ID: "1", Address: "a:26257", Host: "a", Started: true, Live: true, Holds: 73},
-		{ID: "2", Address: "b:26257", Host: "b", Started: true, Live: true, Holds: 39, Leaving: true},
+		{ID: "1", Address: "a:26257", Host: "a", Started: true, Live: true, DataCopies: 73},
+		{ID: "2", Address: "b:26257", Host: "b", Started: true, Live: true, DataCopies: 39, Removing: true},
 		{ID: "3", Address: "c:26257", Host: "c", Started: true},
-		{ID: "4", Started: true, Gone: true},
+		{ID: "4", Started: true, Removed: true},
 	})
 	const header = "id,is_live,replicas,is_decommissioning,membership,is_draining,readiness,blocking_ranges\n"
 	copies, found := m.ParseRemainingCopies(header + "2,true,39,true,decommissioning,false,ready,0\n" +

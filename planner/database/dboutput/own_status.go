@@ -7,9 +7,9 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// ReadOwnStatus evaluates the output of the OwnStatus and Serves hooks in one replica. It does not set the report's Members.
+// ReadOwnStatus evaluates the output of the OwnStatus and QuorumRead hooks in one replica. It does not set the report's Members.
 func ReadOwnStatus(query profiles.OwnStatusQuery, id regions.ReplicaID, status, serves Output) regions.ReplicaReport {
-	report := regions.ReplicaReport{Replica: id, Serves: serves.Failure == "" && serves.ExitCode == 0}
+	report := regions.ReplicaReport{Replica: id, HasQuorumRead: serves.Failure == "" && serves.ExitCode == 0}
 	rows, _ := parseRows(singleRowShape(query.Shape(), status.Stdout), nil, status.Stdout, querySource{}) // a failed command prints no row
 	if status.Failure == "" && len(rows) == 1 && rows[0].columnText(query.Member) != "" {
 		row := rows[0]
@@ -20,7 +20,7 @@ func ReadOwnStatus(query profiles.OwnStatusQuery, id regions.ReplicaID, status, 
 		report.NoLeader = !report.HasQuorum() // the read takes longer, so it may have outlasted an election
 	}
 	switch {
-	case report.Serves, report.NoLeader:
+	case report.HasQuorumRead, report.NoLeader:
 	case report.Learner:
 		report.Problem = "the member is a learner"
 	case report.HasLeader:

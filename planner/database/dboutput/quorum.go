@@ -11,19 +11,19 @@ import (
 // QuorumStatus is the result of probing one replica for a quorum.
 type QuorumStatus struct {
 	Replica regions.ReplicaID
-	// Serves is true if a read that needs a quorum succeeded.
-	Serves bool
+	// HasQuorumRead is true if a read that needs a quorum succeeded.
+	HasQuorumRead bool
 	// Problem is the reason why the status is unknown. It is empty if the read succeeded or the replica reported quorum loss.
 	Problem string
 }
 
-// ReadQuorum evaluates the output of the Serves and NoQuorum hooks, which run concurrently. Only the database's own report counts as
+// ReadQuorum evaluates the output of the QuorumRead and NoQuorum hooks, which run concurrently. Only the database's own report counts as
 // quorum loss; a denied, interrupted or otherwise failed command is inconclusive.
 func ReadQuorum(profile profiles.Hooks, id regions.ReplicaID, serves, noQuorum Output) QuorumStatus {
 	answer := QuorumStatus{Replica: id}
 	switch {
 	case serves.Failure == "" && serves.ExitCode == 0:
-		answer.Serves = true
+		answer.HasQuorumRead = true
 	case noQuorum.Failure != "":
 		answer.Problem = noQuorum.Failure
 	case profile.NoQuorum.IsAlreadyDone(noQuorum.combinedOutput()):

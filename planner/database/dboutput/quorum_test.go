@@ -50,7 +50,7 @@ Failed to get the status of endpoint http://127.0.0.1:2379 (context deadline exc
 			t.Fatal(err)
 		}
 		got := dboutput.ReadQuorum(profile.Hooks, regions.ReplicaID{}, test.serves, test.noQuorum)
-		if got.Serves != test.wantQuorum || (got.Problem == "" && !got.Serves) != test.wantNoQuorum {
+		if got.HasQuorumRead != test.wantQuorum || (got.Problem == "" && !got.HasQuorumRead) != test.wantNoQuorum {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

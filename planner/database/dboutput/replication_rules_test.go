@@ -28,7 +28,7 @@ func layoutWithZoneConfigurations(t *testing.T, query profiles.Replication, conf
 	rules, err := dboutput.ReadReplication(query, out.String())
 	assert.NilError(t, err)
 	l := regions.Layout{
-		Model: regions.ModelRanges, Voters: 5, SystemVoters: 5, Promise: regions.FailureRegion, Replication: regions.DistinctRules(rules),
+		Model: regions.ModelRanges, Voters: 5, SystemVoters: 5, Goal: regions.FailureRegion, Replication: regions.DistinctRules(rules),
 	}
 	for _, region := range []string{"a", "b", "c"} {
 		for i := range 3 {
@@ -106,7 +106,7 @@ func TestFaultToleranceOfZoneConfigurations(t *testing.T) {
 	} {
 		l := layoutWithZoneConfigurations(t, query, test.configurations)
 		got := l.FaultTolerance(nil)
-		assert.Check(t, regionsNeededForQuorum(l) == test.needed && got.Slack == test.margin &&
+		assert.Check(t, regionsNeededForQuorum(l) == test.needed && got.QuorumMargin == test.margin &&
 			got.Survives[regions.FailureRegion] == (test.needed == ""),
 			"%q: needs regions %q, and %s", test.configurations, regionsNeededForQuorum(l), got)
 	}

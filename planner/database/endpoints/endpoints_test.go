@@ -57,7 +57,7 @@ func TestCheckJudgesTheWorstProxy(t *testing.T) {
 		{[]string{failing, rejected}, Unknown, Unchecked},
 		{[]string{rejected, routing}, Degraded, Unchecked},
 	} {
-		proxies := regions.ProxiesState{Exists: true, Wanted: 2, Ready: c.pods}
+		proxies := regions.ProxiesState{Exists: true, Desired: 2, Ready: c.pods}
 		health := Check(proxies, query)
 		assert.Check(t, health.State == c.queried && (health.Problem == "") == (c.queried == Up), "%q: %+v", c.pods, health)
 		assert.Equal(t, Check(proxies, nil).State, c.unqueried)

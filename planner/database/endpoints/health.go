@@ -32,7 +32,7 @@ type Health struct {
 
 // Check judges a cluster's proxies by their worst. query returns a pod's Report, and may be nil.
 func Check(proxies regions.ProxiesState, query func(pod string) (string, error)) Health {
-	h := Health{State: Up, Ready: len(proxies.Ready), Desired: proxies.Wanted}
+	h := Health{State: Up, Ready: len(proxies.Ready), Desired: proxies.Desired}
 	switch {
 	case h.Ready == 0:
 		h.State, h.Problem = Down, "no proxy is ready ("+cmp.Or(proxies.Pending, "the Deployment has no replicas")+")"

@@ -42,12 +42,12 @@ func (a Assessment) SplitBrainHint() string {
 // UnrecordedDatabaseID returns the ID of the one database that has a quorum, if its clusters record only other IDs. It returns "" during
 // a restore, which records the new ID itself.
 func (a Assessment) UnrecordedDatabaseID(states []regions.ClusterState) string {
-	if a.Verdict != Held || slices.ContainsFunc(states, func(s regions.ClusterState) bool { return s.Record.Restore.IsUnfinished() }) {
+	if a.Verdict != Held || slices.ContainsFunc(states, func(s regions.ClusterState) bool { return s.Stored.Restore.IsUnfinished() }) {
 		return ""
 	}
 	group, differs := a.Groups[0], false
 	for _, state := range states {
-		if recorded := state.Record.Database.ClusterID; recorded != "" && slices.Contains(group.Clusters(), state.Cluster) {
+		if recorded := state.Stored.Database.ClusterID; recorded != "" && slices.Contains(group.Clusters(), state.Cluster) {
 			if recorded == group.DatabaseID {
 				return ""
 			}

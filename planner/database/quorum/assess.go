@@ -64,7 +64,7 @@ func Assess(in Input) Assessment {
 		groups = findGroups(in.Reports)
 		groups = groups[:min(1, len(groups))]
 	}
-	serves := slices.ContainsFunc(in.Reports, func(r regions.ReplicaReport) bool { return r.Serves })
+	serves := slices.ContainsFunc(in.Reports, func(r regions.ReplicaReport) bool { return r.HasQuorumRead })
 	switch {
 	case !serves && e.isLost(): // a member still names its leader for an election timeout after the others have stopped
 		return Assessment{Verdict: Lost, LostRegions: e.lostRegions()}
@@ -101,7 +101,7 @@ func newEvidence(in Input) evidence {
 
 // isBeingRestored reports whether a restore is exchanging the cluster's volumes. Its replicas then differ from the others by design.
 func (e evidence) isBeingRestored(cluster string) bool {
-	restore := e.states[cluster].Record.Restore
+	restore := e.states[cluster].Stored.Restore
 	return restore.IsUnfinished() && restore.Phase != regions.RestoreFenced
 }
 

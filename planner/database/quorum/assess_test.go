@@ -58,7 +58,7 @@ func addReplica(in *quorum.Input, state *regions.ClusterState, id regions.Replic
 		pod    regions.PodState
 		report *regions.ReplicaReport
 	}{
-		"serves":       {running, &regions.ReplicaReport{Serves: true}},
+		"serves":       {running, &regions.ReplicaReport{HasQuorumRead: true}},
 		"has-leader":   {running, &regions.ReplicaReport{HasLeader: true, Problem: "the read failed"}},
 		"learner":      {running, &regions.ReplicaReport{HasLeader: true, Learner: true, Problem: "learner"}},
 		"no-leader":    {running, &regions.ReplicaReport{NoLeader: true}},
@@ -72,7 +72,7 @@ func addReplica(in *quorum.Input, state *regions.ClusterState, id regions.Replic
 		"unready-node": {regions.PodState{Phase: "Running", Node: "down"}, nil},
 	}[parts[0]]
 	if parts[0] == "restoring" {
-		state.Record.Restore = &regions.RestoreRecord{Phase: regions.RestoreStarting}
+		state.Stored.Restore = &regions.RestoreRecord{Phase: regions.RestoreStarting}
 		addReplica(in, state, id, "serves"+strings.TrimPrefix(situation, "restoring"))
 	}
 	if !exists {

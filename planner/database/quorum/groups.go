@@ -91,5 +91,5 @@ func areSeparate(a, b regions.DatabaseMembers) bool {
 }
 
 func votersOf(members regions.DatabaseMembers) regions.DatabaseMembers {
-	return lists.Filter(members, func(m regions.DatabaseMember) bool { return !m.Gone && !m.Learner })
+	return lists.Filter(members, func(m regions.DatabaseMember) bool { return !m.Removed && !m.Learner })
 }

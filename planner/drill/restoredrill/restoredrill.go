@@ -63,7 +63,7 @@ type Snapshot struct {
 type Result struct {
 	// Run is empty for `quorate backup verify`.
 	Run        string `json:"run,omitempty"`
-	Who        string `json:"who,omitempty"`
+	User       string `json:"who,omitempty"`
 	Deployment string `json:"deployment"`
 	Cluster    string `json:"cluster"`
 	Namespace  string `json:"namespace"`
@@ -230,7 +230,7 @@ func (r *Result) listNotMeasured() []string {
 }
 
 func (r *Result) summarise() string {
-	who, _, _ := strings.Cut(r.Who, "@")
+	who, _, _ := strings.Cut(r.User, "@")
 	text := "On " + r.Began().Format("2 January 2006 at 15:04 UTC") + ", " + cmp.Or(texts.SafeValue(who), "an unrecorded user")
 	if r.RecoveryTime == 0 {
 		return text + " tried to restore " + r.Deployment + " in cluster " + r.Cluster + ", but the restore did not finish."
@@ -253,7 +253,7 @@ func (r *Result) Reasons() []string { return lists.Map(r.Problems, Problem.Strin
 // Record returns what the clusters keep.
 func (r *Result) Record() regions.RestoreDrillRecord {
 	return regions.RestoreDrillRecord{
-		Run: r.Run, Began: r.Began(), Who: r.Who, Cluster: r.Cluster, Verdict: string(r.Verdict),
+		Run: r.Run, Began: r.Began(), User: r.User, Cluster: r.Cluster, Verdict: string(r.Verdict),
 		Problems:     lists.SortedUnique(lists.Map(r.Problems, func(p Problem) string { return p.Code })),
 		RecoveryTime: r.RecoveryTime, RecoveryPoint: r.RecoveryPoint,
 	}

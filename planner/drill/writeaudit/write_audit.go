@@ -95,7 +95,7 @@ func (a *Auditor) writeUntilDone(ctx context.Context) {
 		a.recordResult(n, err)
 		attempt.Ended = time.Now()
 		if err != nil {
-			attempt.Error, attempt.Blind = err.Error(), errors.As(err, new(drill.ProbeSkippedError))
+			attempt.Error, attempt.IsSkipped = err.Error(), errors.As(err, new(drill.ProbeSkippedError))
 		}
 		a.attempts = append(a.attempts, attempt)
 		select {

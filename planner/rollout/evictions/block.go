@@ -24,8 +24,8 @@ const (
 
 // Budget is the cluster's PodDisruptionBudgets, as one webhook pod changes them.
 type Budget interface {
-	// Hold sets or renews this pod's hold, and Release releases it.
-	Hold(ctx context.Context, reason string) error
+	// Block sets or renews this pod's hold, and Release releases it.
+	Block(ctx context.Context, reason string) error
 	Release(ctx context.Context) error
 	// Lift records an admission, and releases the holds whose holders have these prefixes. It fails only if it has released none.
 	Lift(ctx context.Context, id regions.ReplicaID, uid string, holders ...string) error
@@ -222,7 +222,7 @@ func (b *Block) reconcile(ctx context.Context) {
 		if b.isLifted(local) {
 			return b.recordWrite(false, nil)
 		}
-		if err := b.recordWrite(true, b.Budget.Hold(ctx, reason)); err != nil {
+		if err := b.recordWrite(true, b.Budget.Block(ctx, reason)); err != nil {
 			return err
 		}
 		if local, _ = b.readLocal(ctx); b.isLifted(local) { // the other pod has admitted an eviction meanwhile

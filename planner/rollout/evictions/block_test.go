@@ -27,7 +27,7 @@ func (b *slowBudget) locked(f func()) error {
 	return nil
 }
 
-func (b *slowBudget) Hold(context.Context, string) error {
+func (b *slowBudget) Block(context.Context, string) error {
 	time.Sleep(time.Second)
 	return b.locked(func() { b.isHeld = true })
 }

@@ -21,7 +21,7 @@ type Observation struct {
 	Input planner.Input
 	// Unreachable says which clusters could not be read, and Unapproved which have not approved the profile. Both may be nil.
 	Unreachable, Unapproved error
-	// Connect returns the ports for one attempt, and a function that closes them. The judge sets Authority and Journal.
+	// Connect returns the ports for one attempt, and a function that closes them. The judge sets DNS and Journal.
 	Connect func(run string, e *Eviction, live map[string][]map[string]any) (_ rollout.Ports, disconnect func())
 
 	text string
@@ -54,7 +54,7 @@ func (j Judge) Attempt(ctx context.Context, e *Eviction) error {
 	in := seen.Input
 	ports, disconnect := seen.Connect(id, e, in.Desired)
 	defer disconnect()
-	ports.Authority, ports.Journal = noDNSServers{}, journal.New(discardedJournal{io.Discard}, id, ports.Now)
+	ports.DNS, ports.Journal = noDNSServers{}, journal.New(discardedJournal{io.Discard}, id, ports.Now)
 	return rollout.Evict(ctx, ports, rollout.RunConfig{
 		Run: id, Topology: in.Topology, TopologyText: seen.text, Profile: in.EffectiveProfile(), Desired: in.Desired, Term: in.LockTerm(),
 	}, planner.BuildEviction(in, e.Replica), e)
@@ -90,7 +90,7 @@ func (j Judge) SelfTest(ctx context.Context) error {
 // isBeingRemoved reports whether the topology has no webhook any more, or a removal of this cluster has finished in all the others.
 func (j Judge) isBeingRemoved(seen Observation) bool {
 	return seen.Input.Topology.Spec.EvictionWebhook == nil || !slices.ContainsFunc(planner.ReachableStates(seen.Input.Observed),
-		func(state regions.ClusterState) bool { return state.Record.Clusters[j.Cluster] != "" })
+		func(state regions.ClusterState) bool { return state.Stored.Clusters[j.Cluster] != "" })
 }
 
 // observeAgreedTopology starts from this cluster's record, which is outdated if the cluster has missed a run.
@@ -134,4 +134,4 @@ func (noDNSServers) LookupByViewer(context.Context, string) (map[string][]string
 	return nil, errNoDNSServers
 }
 
-func (noDNSServers) Answers(context.Context, string) error { return errNoDNSServers }
+func (noDNSServers) CheckServers(context.Context, string) error { return errNoDNSServers }

@@ -47,9 +47,10 @@ type Collector struct {
 // Reset returns the input without the results of earlier queries, for a new observation of the clusters.
 func Reset(in planner.Input) planner.Input {
 	in.Evidence = evidence.Log{}
-	in.Replication, in.Placing, in.Reports, in.Quorum, in.Obstacles, in.Space, in.DataVersion = nil, nil, nil, nil, nil, nil, ""
-	in.Room, in.RemovalCheck, in.Leadership = planner.Headroom{}, planner.RemovalCheck{}, leadership.Selection{}
-	in.ConfigMaps, in.Prechecks, in.Offers, in.VolumesDenied, in.Hashes = nil, nil, nil, nil, nil
+	in.Replication, in.Placement, in.Reports, in.Quorum, in.UpgradeBlockers, in.QuotaUsage, in.DataVersion = nil, nil, nil, nil, nil, nil,
+		""
+	in.Headroom, in.RemovalCheck, in.Leadership = planner.Headroom{}, planner.RemovalCheck{}, leadership.Selection{}
+	in.ConfigMaps, in.Prechecks, in.ExpansionPrechecks, in.VolumesDenied, in.Hashes = nil, nil, nil, nil, nil
 	in.Configuration, in.SecretOutdatedIn, in.Archive, in.Survivors = nil, nil, nil, nil
 	in.Health, in.Participation, in.OutdatedScripts, in.UnfinishedImports = participation.Health{}, nil, nil, nil
 	in.OutdatedProxies, in.BrokenProxies, in.SlotsAtRisk, in.Accounts = nil, nil, nil, accounts.Summary{}

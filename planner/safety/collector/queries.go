@@ -109,7 +109,7 @@ func (c Collector) placement(ctx context.Context, in planner.Input, _ *planner.P
 		return outcome{err: err}
 	}
 	placing.Unknown = err != nil
-	return outcome{func(in *planner.Input) { in.Placing = &placing }, err}
+	return outcome{func(in *planner.Input) { in.Placement = &placing }, err}
 }
 
 func (c Collector) identities(ctx context.Context, in planner.Input, plan *planner.Plan) outcome {
@@ -317,7 +317,7 @@ func (c Collector) dataSizes(ctx context.Context, in planner.Input, _ *planner.P
 	if len(space) == 0 {
 		return outcome{err: cmp.Or(append(errs, errors.New("no majority of the clusters reported the same members"))...)}
 	}
-	return outcome{store: func(in *planner.Input) { in.Space = space }}
+	return outcome{store: func(in *planner.Input) { in.QuotaUsage = space }}
 }
 
 // hashes has the profile's timeout at once, because the query reads all data.
@@ -343,7 +343,7 @@ func (c Collector) diskUsage(ctx context.Context, in planner.Input, _ *planner.P
 	if err != nil {
 		room.Problem = err.Error()
 	}
-	return outcome{func(in *planner.Input) { in.Room = room }, err}
+	return outcome{func(in *planner.Input) { in.Headroom = room }, err}
 }
 
 func (c Collector) removalDryRun(ctx context.Context, in planner.Input, plan *planner.Plan) outcome {
@@ -354,7 +354,7 @@ func (c Collector) removalDryRun(ctx context.Context, in planner.Input, plan *pl
 // upgradeBlockers cannot fail as a whole: a query that fails becomes one of the blockers.
 func (c Collector) upgradeBlockers(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
 	obstacles := c.Database.UpgradeBlockers(ctx, in)
-	return outcome{store: func(in *planner.Input) { in.Obstacles = obstacles }}
+	return outcome{store: func(in *planner.Input) { in.UpgradeBlockers = obstacles }}
 }
 
 // perCluster calls query for each cluster's request, concurrently.
@@ -452,7 +452,7 @@ func (c Collector) expansionDryRuns(ctx context.Context, in planner.Input, _ *pl
 	for _, cluster := range slices.Sorted(maps.Keys(offers)) {
 		problem = cmp.Or(problem, offers[cluster].Problem)
 	}
-	return outcome{func(in *planner.Input) { in.Offers = offers }, problemError(problem)}
+	return outcome{func(in *planner.Input) { in.ExpansionPrechecks = offers }, problemError(problem)}
 }
 
 func (c Collector) volumePermissions(ctx context.Context, in planner.Input, plan *planner.Plan) outcome {

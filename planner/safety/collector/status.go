@@ -187,8 +187,8 @@ func (c Collector) collectStatusPlacement(ctx context.Context, in planner.Input,
 		ctx, cancel = c.Database.Clock.WithTimeout(ctx, limits.Placement)
 		defer cancel()
 	}
-	if in = c.Collect(ctx, in, nil, evidence.Placement); in.Placing == nil {
-		in.Placing = &regions.RangePlacement{Unknown: true}
+	if in = c.Collect(ctx, in, nil, evidence.Placement); in.Placement == nil {
+		in.Placement = &regions.RangePlacement{Unknown: true}
 	}
 	return in
 }

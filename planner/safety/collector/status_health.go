@@ -128,7 +128,7 @@ func (c Collector) checkHealthGivenReports(ctx context.Context, in planner.Input
 	}
 	problems = describeUnqueriedReplicas(planner.ReachableStates(in.Observed), in.Reports)
 	for _, r := range queried {
-		if !r.Serves && !r.NoLeader && !r.Learner && r.HasLeader {
+		if !r.HasQuorumRead && !r.NoLeader && !r.Learner && r.HasLeader {
 			problems = append(problems, r.Replica.String()+": "+r.Problem)
 		}
 		for _, m := range r.Members {

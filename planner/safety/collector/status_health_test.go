@@ -77,7 +77,7 @@ func TestHealthCheckIgnoresMembershipChanges(t *testing.T) {
 			return dboutput.EvaluateHealthExcluding(check, profile.SeedPort, c.responses, hosts, absent)
 		}
 		assert.Check(t, len(problems()) > 0, name)
-		state.Record.SetMembershipChange(regions.MembershipChange{Replica: state.Pods[2].ID, Kind: c.kind})
+		state.Stored.SetMembershipChange(regions.MembershipChange{Replica: state.Pods[2].ID, Kind: c.kind})
 		assert.Check(t, len(problems()) == 0, "%s: %v", name, problems())
 	}
 }
@@ -97,7 +97,7 @@ hooks:
 `), profiles.ConnectionOptions{})
 	assert.NilError(t, err)
 	state := regions.ClusterState{Cluster: "e1", StatefulSets: []regions.StatefulSetState{{Name: "db", Replicas: 3}}}
-	state.Record.Database.ClusterID = "7"
+	state.Stored.Database.ClusterID = "7"
 	for n := range 3 {
 		state.Pods = append(state.Pods, regions.PodState{
 			ID: regions.ReplicaID{Cluster: "e1", Pool: "db", Ordinal: n}, Phase: "Running", Ready: true,

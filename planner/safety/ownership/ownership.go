@@ -59,7 +59,7 @@ type Clusters struct {
 }
 
 // hasVote is false for a cluster in which nothing was applied yet, so that new regions cannot outvote the existing ones.
-func hasVote(s regions.ClusterState) bool { return len(s.Record.Clusters) > 0 || s.Record.Owner != "" }
+func hasVote(s regions.ClusterState) bool { return len(s.Stored.Clusters) > 0 || s.Stored.Owner != "" }
 
 func namesOf(states []regions.ClusterState) []string {
 	return lists.Map(states, func(s regions.ClusterState) string { return s.Cluster })
@@ -72,7 +72,7 @@ func (c Clusters) quorumWithout(clusters []string) regions.StateQuorum {
 // hasMajorityFor reports whether a majority records one of the IDs. Unreachable clusters count against it.
 func (c Clusters) hasMajorityFor(ids ...string) bool {
 	voting := lists.Filter(c.States, hasVote)
-	inFavour := lists.Filter(voting, func(s regions.ClusterState) bool { return slices.Contains(ids, RecordedID(s.Record)) })
+	inFavour := lists.Filter(voting, func(s regions.ClusterState) bool { return slices.Contains(ids, RecordedID(s.Stored)) })
 	quorum := c.quorumWithout(lists.Difference(namesOf(c.States), namesOf(voting)))
 	if !quorum.IsMajority(regions.ClusterNames(c.Topology)) { // all the usual voters are new
 		return 2*len(inFavour) > len(voting)
@@ -82,7 +82,7 @@ func (c Clusters) hasMajorityFor(ids ...string) bool {
 
 // Owner returns the ID that a majority records, or "" if there is none.
 func (c Clusters) Owner() string {
-	for _, id := range lists.SortedUnique(lists.Map(c.States, func(s regions.ClusterState) string { return RecordedID(s.Record) })) {
+	for _, id := range lists.SortedUnique(lists.Map(c.States, func(s regions.ClusterState) string { return RecordedID(s.Stored) })) {
 		if IsValidID(id) && c.hasMajorityFor(id) {
 			return id
 		}
@@ -93,8 +93,8 @@ func (c Clusters) Owner() string {
 // IsInstalled reports whether a reachable cluster has anything that quorate applied and `quorate destroy` would delete.
 func (c Clusters) IsInstalled() bool {
 	return slices.ContainsFunc(c.States, func(s regions.ClusterState) bool {
-		return hasVote(s) && (len(s.StatefulSets)+len(s.Pods)+len(s.Ending) > 0 ||
-			slices.ContainsFunc(s.Record.Inventory, func(ref regions.ObjectRef) bool {
+		return hasVote(s) && (len(s.StatefulSets)+len(s.Pods)+len(s.Terminating) > 0 ||
+			slices.ContainsFunc(s.Stored.Inventory, func(ref regions.ObjectRef) bool {
 				// A destroy leaves the other entries in the inventory.
 				return ref.Namespace == s.Namespace && ref.Kind != "StatefulSet" && ref.Kind != "PersistentVolumeClaim"
 			}))
@@ -155,9 +155,9 @@ func (c Clusters) describeVotes() string {
 		switch {
 		case at < 0:
 			return name + " is unreachable"
-		case c.States[at].Record.Owner == "":
+		case c.States[at].Stored.Owner == "":
 			return name + " records none"
 		}
-		return name + " records " + RecordedID(c.States[at].Record)
+		return name + " records " + RecordedID(c.States[at].Stored)
 	}), ", ")
 }

@@ -32,7 +32,7 @@ func parseClusters(words string, installed bool) Clusters {
 		case "damaged":
 			r.Owner = "{"
 		}
-		c.States = append(c.States, regions.ClusterState{Cluster: name, Namespace: "bank", Record: r})
+		c.States = append(c.States, regions.ClusterState{Cluster: name, Namespace: "bank", Stored: r})
 	}
 	return c
 }

@@ -195,13 +195,13 @@ func (d *etcdDeployment) checkPlannedFaultTolerance() {
 		switch {
 		case step.Disruptive():
 			restarts++
-			if step.Exposure == nil || step.Exposure.Survives["region"] || step.Exposure.Survives["node"] {
-				d.t.Errorf("%s: %v, want no further failure tolerated", step.ID, step.Exposure)
+			if step.FaultTolerance == nil || step.FaultTolerance.Survives["region"] || step.FaultTolerance.Survives["node"] {
+				d.t.Errorf("%s: %v, want no further failure tolerated", step.ID, step.FaultTolerance)
 			}
 		case step.Kind == "soak":
 			soaks++
-			if step.Exposure == nil || !step.Exposure.Survives["region"] {
-				d.t.Errorf("%s: %v, want the loss of a region tolerated", step.ID, step.Exposure)
+			if step.FaultTolerance == nil || !step.FaultTolerance.Survives["region"] {
+				d.t.Errorf("%s: %v, want the loss of a region tolerated", step.ID, step.FaultTolerance)
 			}
 		}
 	}

@@ -73,7 +73,7 @@ func (d *postgresDeployment) checkStatusOfHungProcess(operator *postgresDeployme
 	pid = d.query(cluster, "select min(pid) from pg_stat_activity where "+condition)
 	d.mustRunInPod(cluster, "kill -STOP "+pid)
 	status := operator.waitForDiagnosis("the status reports "+code, func(s diagnosedStatus) bool {
-		return s.hasWarning(code) && s.Tolerance.Slack == 0 && s.exitCode != 0 && s.State != "well"
+		return s.hasWarning(code) && s.Tolerance.QuorumMargin == 0 && s.exitCode != 0 && s.State != "well"
 	})
 	for _, f := range status.Warnings {
 		assert.Assert(d.t, f.Code != code || strings.Contains(f.Summary(), cluster+"/"), f)

@@ -12,7 +12,7 @@ resources:
 {{- if .Policy}}
   - networkpolicy.yaml
 {{- end}}
-{{- if .Authority}}
+{{- if .HasDNSServer}}
   - authority
 {{- end}}
 {{- if .Webhook}}

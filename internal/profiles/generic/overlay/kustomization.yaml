@@ -14,7 +14,7 @@ resources:
 {{- if .Identity}}
   - identity.yaml
 {{- end}}
-{{- if .Authority}}
+{{- if .HasDNSServer}}
   - authority
 {{- end}}
 {{- if .Webhook}}
@@ -75,7 +75,7 @@ patches:
               - name: {{scalar .Container}}
                 image: {{scalar $.Image}}
 {{- end}}
-{{- if $.Spread}}
+{{- if $.Expansion}}
   - target:
       group: apps
       kind: StatefulSet
