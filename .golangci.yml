@@ -27,7 +27,6 @@ linters:
   enable:
     - contextcheck
     - cyclop
-    - depguard
     - errcheck
     - errorlint
     - exhaustive
@@ -90,76 +89,6 @@ linters:
           msg: wait for a condition, with a deadline
         - pattern: ^time\.(Now|Since|Until|After|AfterFunc|Tick|NewTimer|NewTicker)$
           msg: a pure package has no clock; take the time as a value
-    depguard:
-      # Shows violations in editors. The tests in cmd/devtools/architecture enforce these rules and others.
-      rules:
-        pure:
-          list-mode: lax
-          files: ["${config-path}/{regions,dns,kustomize,planner}/*.go", "${config-path}/kustomize/{profiles,lint,adopt,startup,answers}/*.go", "${config-path}/internal/{hooks,manifest,profiles,safety,survival}/*.go", "!$test"]
-          deny:
-            - {pkg: os$, desc: pure packages take an fs.FS}
-            - {pkg: os/exec, desc: pure packages must not start processes}
-            - {pkg: path/filepath, desc: "paths inside an fs.FS are slash-separated: use path"}
-            - {pkg: net/http, desc: pure packages do no I/O}
-            - {pkg: crypto/rand, desc: pure packages take their source of randomness as a parameter}
-            - {pkg: math/rand, desc: pure packages take their source of randomness as a parameter}
-            - {pkg: k8s.io/client-go, desc: only adapters may call the Kubernetes API}
-            - {pkg: sigs.k8s.io/kustomize/api, desc: only kustomize/build calls krusty}
-            - {pkg: github.com/miekg/dns, desc: only the adapters under dns/ may use the DNS wire format}
-            - {pkg: quorate.dev/quorate/regions/kube, desc: pure packages must not import adapters}
-            - {pkg: quorate.dev/quorate/kustomize/build, desc: pure packages must not import adapters}
-            - {pkg: quorate.dev/quorate/kustomize/tree, desc: pure packages must not import adapters}
-            - {pkg: quorate.dev/quorate/dns/, desc: pure packages must not import adapters}
-            - {pkg: quorate.dev/quorate/planner/, desc: pure packages must not import the engine}
-        regions:
-          list-mode: lax
-          files: ["${config-path}/regions/**", "!$test"]
-          deny:
-            - {pkg: quorate.dev/quorate/dns, desc: "regions must not import dns, kustomize or planner"}
-            - {pkg: quorate.dev/quorate/kustomize, desc: "regions must not import dns, kustomize or planner"}
-            - {pkg: quorate.dev/quorate/planner, desc: "regions must not import dns, kustomize or planner"}
-        survival:
-          list-mode: lax
-          files: ["${config-path}/internal/survival/*.go", "!$test"]
-          deny:
-            - {pkg: quorate.dev/quorate, desc: the fault tolerance calculation imports no other package of this module}
-        hooks:
-          list-mode: lax
-          files: ["${config-path}/internal/hooks/*.go", "!$test"]
-          allow: [quorate.dev/quorate/internal/survival, quorate.dev/quorate/internal/shellscript, quorate.dev/quorate/internal/lists]
-          deny:
-            - {pkg: quorate.dev/quorate, desc: "internal/hooks may import only survival, shellscript and lists from this module"}
-        dns:
-          list-mode: lax
-          files: ["${config-path}/dns/**", "!$test"]
-          deny:
-            - {pkg: quorate.dev/quorate/kustomize, desc: dns and kustomize must not import each other}
-            - {pkg: quorate.dev/quorate/planner, desc: dns must not import planner}
-            - {pkg: quorate.dev/quorate/regions/kube, desc: adapters must not import each other}
-        kustomize:
-          list-mode: lax
-          files: ["${config-path}/kustomize/**", "!$test"]
-          deny:
-            - {pkg: quorate.dev/quorate/dns, desc: dns and kustomize must not import each other}
-            - {pkg: quorate.dev/quorate/planner, desc: kustomize must not import planner}
-            - {pkg: quorate.dev/quorate/regions/kube, desc: adapters must not import each other}
-        engine:
-          list-mode: lax
-          files: ["${config-path}/planner/*/**", "!$test"]
-          deny:
-            - {pkg: k8s.io/client-go, desc: the engine must use its port interfaces instead of adapters or clients}
-            - {pkg: github.com/miekg/dns, desc: the engine must use its port interfaces instead of adapters or clients}
-            - {pkg: quorate.dev/quorate/regions/kube, desc: the engine must use its port interfaces instead of adapters or clients}
-            - {pkg: quorate.dev/quorate/kustomize/build, desc: the engine must use its port interfaces instead of adapters or clients}
-            - {pkg: quorate.dev/quorate/kustomize/tree, desc: the engine must use its port interfaces instead of adapters or clients}
-            - {pkg: quorate.dev/quorate/dns/, desc: the engine must use its port interfaces instead of adapters or clients}
-        command:
-          list-mode: lax
-          files: ["${config-path}/{regions,dns,kustomize,planner}/**"]
-          deny:
-            - {pkg: quorate.dev/quorate/cmd, desc: library packages must not import cmd}
-            - {pkg: github.com/spf13/cobra, desc: only cmd may parse the command line}
-            - {pkg: github.com/spf13/viper, desc: only cmd/internal/cli may read CLI configuration}
 
   exclusions:
     generated: strict
@@ -172,7 +101,7 @@ linters:
       - linters: [contextcheck]
         text: Observe->Observe\$1->
       # Only pure packages are forbidden to read the clock.
-      - path-except: ^(regions|dns|kustomize|planner|internal/hooks|internal/survival)/[^/]+\.go$
+      - path-except: ^(regions|dns|kustomize|planner|internal/profiles|internal/survival)/[^/]+\.go$
         linters: [forbidigo]
         text: a pure package has no clock
       - path: ^cmd/(quorate|sandbox|internal/e2e/(certmanager|flux))/(.*/)?main\.go$

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os/exec"
 	"path"
 	"slices"
@@ -41,15 +42,9 @@ func mustScanRepo(t *testing.T, keep func(file string) bool) []sourceFile {
 
 func TestImportsFollowLayerRules(t *testing.T) {
 	sources := scanProductFiles(t)
-	seen := map[string]bool{}
-	for _, s := range sources {
-		seen[s.packageDir()] = true
-	}
-	for _, pkg := range []string{
-		"regions", "regions/kube", "kustomize", "kustomize/build", "dns", "dns/serve", "planner", "planner/rollout", "cmd/internal/cli",
-	} {
-		if !seen[pkg] {
-			t.Errorf("no file of package %s was scanned: the scan is broken, or the packages were reorganised", pkg)
+	for _, pkg := range slices.Concat(slices.Collect(maps.Values(layerDirectories()))...) {
+		if !slices.ContainsFunc(sources, func(s sourceFile) bool { return isWithinLibrary(pkg, s.packageDir()) }) {
+			t.Errorf("directory %s has no package: correct layerDirectories", pkg)
 		}
 	}
 	for _, v := range findLayerViolations(sources) {
@@ -60,8 +55,7 @@ func TestImportsFollowLayerRules(t *testing.T) {
 func TestPurePackagesHaveNoImpureTransitiveImports(t *testing.T) {
 	var purePackages []string
 	for _, s := range scanProductFiles(t) {
-		if row, ok := findLayerRule(layerRules(), s.packageDir()); ok && row.kind == layerPure && !slices.Contains(purePackages,
-			"./"+s.packageDir()) {
+		if layerOf(s.packageDir()) == layerPure && !slices.Contains(purePackages, "./"+s.packageDir()) {
 			purePackages = append(purePackages, "./"+s.packageDir())
 		}
 	}
@@ -86,6 +80,7 @@ func TestLayerRulesDetectViolations(t *testing.T) {
 	var messages strings.Builder
 	for _, test := range []struct{ name, file, body string }{
 		{"up", "regions/a.go", `import _ "` + own + `dns"`},
+		{"up from internal", "internal/lists/a.go", `import _ "` + own + `regions"`},
 		{"sideways", "dns/a.go", `import _ "` + own + `kustomize"`},
 		{"plan to engine", "planner/a.go", `import _ "` + own + `planner/rollout"`},
 		{"core to adapter", "planner/a.go", `import _ "` + own + `regions/kube"`},

@@ -41,8 +41,7 @@ func mayNameDatabase(s sourceFile, word string) bool {
 	case "regions/kube/network_host.go":
 		return word == `"etcd"` // a node role of the Kubernetes control plane
 	}
-	row, _ := findLayerRule(layerRules(), s.packageDir())
-	return s.packageDir() == profilesDir || row.kind == layerTestSupport ||
+	return s.packageDir() == profilesDir || layerOf(s.packageDir()) == layerTestSupport ||
 		s.packageDir() == "planner/simulator" // simulates the databases and their commands
 }
 
@@ -89,11 +88,10 @@ func TestDatabaseNamesAreDetected(t *testing.T) {
 // findProfileNameUses reports code that depends on the name of the generic profile. A profile from a directory can have any name, so code
 // must ask for capabilities. The exceptions select that profile, and compare nothing.
 func findProfileNameUses(sources []sourceFile) []string {
-	selectsGeneric := []string{"kustomize/base_overlays.go", "kustomize/adopt/db_detection.go", "cmd/internal/cli/profile.go"}
+	selectsGeneric := []string{"kustomize/adopt/db_detection.go", "cmd/internal/cli/profile.go"}
 	var found []string
 	for _, s := range sources {
-		row, _ := findLayerRule(layerRules(), s.packageDir())
-		if s.packageDir() == profilesDir || row.kind == layerTestSupport {
+		if s.packageDir() == profilesDir || layerOf(s.packageDir()) == layerTestSupport {
 			continue
 		}
 		if slices.Contains(s.tokens, `"generic"`) || slices.Contains(s.tokens, "Generic") && !slices.Contains(selectsGeneric, s.file) {

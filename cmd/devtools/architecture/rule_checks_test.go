@@ -22,19 +22,18 @@ func (s sourceFile) packageDir() string { return path.Dir(s.file) }
 func findLayerViolations(sources []sourceFile) []string {
 	var found []string
 	for _, s := range sources {
-		row, ok := findLayerRule(layerRules(), s.packageDir())
-		if !ok {
-			found = append(found, fmt.Sprintf("%s: package %s has no row in the table of layers: decide what it is and what it may import",
-				s.file, s.packageDir()))
+		kind := layerOf(s.packageDir())
+		if _, level := levelOf(s.packageDir()); level < 0 {
+			found = append(found, fmt.Sprintf("%s: the top level has only the directories %v", s.file, topLevel()))
 			continue
 		}
 		for _, imported := range s.imports {
-			found = append(found, checkImport(s, row, imported)...)
+			found = append(found, checkImport(s, kind, imported)...)
 		}
-		if row.kind == layerPure {
+		if kind == layerPure {
 			found = append(found, findPurityViolations(s)...)
 		}
-		if row.kind == layerCommand {
+		if kind == layerCommand {
 			found = append(found, findAdapterConstructions(s)...)
 		}
 	}
@@ -43,37 +42,31 @@ func findLayerViolations(sources []sourceFile) []string {
 }
 
 // checkImport returns the violations of one import in a file of the given layer.
-func checkImport(s sourceFile, row layerRule, imported string) []string {
+func checkImport(s sourceFile, kind layerKind, imported string) []string {
 	var found []string
 	if own, ok := strings.CutPrefix(imported, modulePath+"/"); ok {
-		if why := checkInModuleImport(s, row, own); why != "" {
-			found = append(found, fmt.Sprintf("%s (%s): imports %s: %s", s.file, row.kind, own, why))
+		if why := checkInModuleImport(s, kind, own); why != "" {
+			found = append(found, fmt.Sprintf("%s (%s): imports %s: %s", s.file, kind, own, why))
 		}
 	}
 	for _, d := range restrictedLibraries() {
 		if isWithinLibrary(d.library, imported) && !matchesAnyPattern(d.packages, s.packageDir()) {
-			found = append(found, fmt.Sprintf("%s (%s): imports %s: %s", s.file, row.kind, imported, d.reason))
+			found = append(found, fmt.Sprintf("%s (%s): imports %s: %s", s.file, kind, imported, d.reason))
 		}
 	}
 	return found
 }
 
 // checkInModuleImport returns why a file may not import another package of this module, or "" if it may.
-func checkInModuleImport(s sourceFile, row layerRule, own string) string {
-	target, ok := findLayerRule(layerRules(), own)
-	switch {
-	case !ok:
-		return "it has no row in the table of layers"
-	case row.kind != layerTestSupport && target.kind == layerTestSupport:
-		return "it is for tests alone"
-	case slices.Contains([]string{"internal/lists", "internal/redact", "internal/yamlnode"}, own): // every layer may import these
-		return ""
-	case matchesAnyPattern(row.imports, own):
-		return ""
-	case target.kind == layerAdapter:
-		return "only packages below cmd whose row in the table of layers names it know this adapter"
+func checkInModuleImport(s sourceFile, kind layerKind, own string) string {
+	from, fromLevel := levelOf(s.packageDir())
+	switch to, toLevel := levelOf(own); {
+	case toLevel < 0 || from != to && toLevel >= fromLevel:
+		return "imports point down"
+	case !kind.mayImport(own):
+		return "it belongs to the layer " + string(layerOf(own))
 	}
-	return fmt.Sprintf("imports point down, and here only to %v", row.imports)
+	return ""
 }
 
 // findAdapterConstructions reports adapter constructors that are used outside wiringFiles.
@@ -84,8 +77,7 @@ func findAdapterConstructions(s sourceFile) []string {
 	var found []string
 	for _, use := range s.importedSymbols {
 		imported, name := splitQualifiedName(use)
-		target, ok := findLayerRule(layerRules(), strings.TrimPrefix(imported, modulePath+"/"))
-		if ok && target.kind == layerAdapter && slices.ContainsFunc(constructorPrefixes(),
+		if layerOf(strings.TrimPrefix(imported, modulePath+"/")) == layerAdapter && slices.ContainsFunc(constructorPrefixes(),
 			func(c string) bool { return strings.HasPrefix(name, c) }) {
 			found = append(found, fmt.Sprintf("%s (command): uses %s: only %s build adapters", s.file, use,
 				strings.Join(wiringFiles(), " and ")))

@@ -13,13 +13,9 @@ import (
 // findSurvivalArithmetic reports files that use the planner's fault tolerance calculation or its other safety facts. They may use the
 // calculation's result type.
 func findSurvivalArithmetic(sources []sourceFile) []string {
-	calculation := []string{
-		"Layout", "DeclaredLayout", "LiveLayout", "Membership", "ObservedMembership", "DisplayedFaultTolerance", "WorstFaultTolerance",
-		"CanSpreadVoters", "HasPlacesFor", "DatabaseHasData", "LifecycleEvidence", "Lifecycle", "Applies", "DisruptionOf",
-	}
 	var found []string
 	for _, s := range sources {
-		for _, name := range calculation {
+		for _, name := range survivalArithmeticNames() {
 			if slices.Contains(s.tokens, name) {
 				found = append(found, fmt.Sprintf("%s uses %s: use planner/simulator/judge instead", s.file, name))
 			}
@@ -35,7 +31,7 @@ func findSurvivalArithmetic(sources []sourceFile) []string {
 	return found
 }
 
-// A simulator that shared the planner's arithmetic would share its mistakes. The layer table keeps planner/simulator/judge free of imports.
+// A simulator that shared the planner's arithmetic would share its mistakes.
 func TestSimulatorDoesNotUseSurvivalArithmetic(t *testing.T) {
 	t.Parallel()
 	sources := mustScanRepo(t, func(file string) bool {
@@ -48,4 +44,28 @@ func TestSimulatorDoesNotUseSurvivalArithmetic(t *testing.T) {
 	}
 	own := mustScanSnippet(t, "planner/simulator/db_judge.go", "func f() { regions.ObservedMembership() }")
 	assert.Equal(t, len(findSurvivalArithmetic(own)), 1)
+}
+
+func survivalArithmeticNames() []string {
+	return []string{
+		"Layout", "DeclaredLayout", "LiveLayout", "Membership", "ObservedMembership", "DisplayedFaultTolerance", "WorstFaultTolerance",
+		"CanSpreadVoters", "HasPlacesFor", "DatabaseHasData", "LifecycleEvidence", "Lifecycle", "Applies", "DisruptionOf",
+	}
+}
+
+// A renamed function would otherwise escape the check above.
+func TestSurvivalArithmeticNamesExist(t *testing.T) {
+	t.Parallel()
+	sources := scanProductFiles(t)
+	for _, name := range survivalArithmeticNames() {
+		assert.Check(t, slices.ContainsFunc(sources, func(s sourceFile) bool { return slices.Contains(s.tokens, name) }), name)
+	}
+}
+
+func TestJudgeSharesNoCodeWithThePlanner(t *testing.T) {
+	t.Parallel()
+	for _, p := range goList(t, "-deps", "-json=ImportPath", "./planner/simulator/judge") {
+		own, isOwn := strings.CutPrefix(p.ImportPath, modulePath+"/")
+		assert.Check(t, !isOwn || own == "planner/simulator/judge" || own == "internal/lists", own)
+	}
 }

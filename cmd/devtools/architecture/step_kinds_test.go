@@ -72,8 +72,7 @@ func TestStepKindsAreComparedOnlyInTables(t *testing.T) {
 		t.Fatalf("only %v were found", kinds)
 	}
 	for _, s := range scanProductFiles(t) {
-		row, _ := findLayerRule(layerRules(), s.packageDir())
-		if row.kind == layerTestSupport || slices.Contains(stepKindTableFiles(), s.file) {
+		if layerOf(s.packageDir()) == layerTestSupport || slices.Contains(stepKindTableFiles(), s.file) {
 			continue
 		}
 		body, err := os.ReadFile(repoRoot + "/" + s.file)

@@ -28,12 +28,12 @@
   tests: [regions]
 - bug: a lock quorum transition ignores the previous voters
   file: regions/lock_quorum.go
-  was: "\treturn isMajority(e.Voters, has) && (len(e.Former) == 0 || isMajority(e.Former, has))"
+  was: "\treturn isMajority(e.Voters, has) && (len(e.PreviousVoters) == 0 || isMajority(e.PreviousVoters, has))"
   is: "\treturn isMajority(e.Voters, has)"
   tests: [regions, planner/simulator]
 - bug: the lock quorum changes without a joint transition
   file: regions/lock_quorum.go
-  was: "\treturn LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters, Former: e.Voters}, false"
+  was: "\treturn LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters, PreviousVoters: e.Voters}, false"
   is: "\treturn LockQuorum{Epoch: e.Epoch, Version: e.Version + 1, Voters: voters}, false"
   tests: [regions, planner/simulator]
 - bug: the older of two lock quorums takes precedence
@@ -43,8 +43,8 @@
   tests: [regions, planner/simulator]
 - bug: a single Lease that lists its own cluster as the only voter is trusted
   file: regions/lock_quorum_resolve.go
-  was: "return EffectiveLockQuorum{Electorate: newest, Beside: &fromTopology, By: by}"
-  is: "return EffectiveLockQuorum{Electorate: newest}"
+  was: "return EffectiveLockQuorum{LockQuorum: newest, Second: &fromTopology, By: by}"
+  is: "return EffectiveLockQuorum{LockQuorum: newest}"
   tests: [regions]
 - bug: a value from a single cluster is accepted without a majority
   file: regions/state_quorum.go
@@ -168,12 +168,12 @@
   tests: [regions]
 - bug: the least up-to-date record of a run takes precedence
   file: regions/history_runs.go
-  was: "\treturn cmp.Or(cmp.Compare(ended(o), ended(r)), o.Told.Compare(r.Told), cmp.Compare(o.Done, r.Done))"
-  is: "\treturn cmp.Or(cmp.Compare(ended(r), ended(o)), r.Told.Compare(o.Told))"
+  was: "\treturn cmp.Or(cmp.Compare(ended(o), ended(r)), o.Updated.Compare(r.Updated), cmp.Compare(o.Done, r.Done))"
+  is: "\treturn cmp.Or(cmp.Compare(ended(r), ended(o)), r.Updated.Compare(o.Updated))"
   tests: [regions]
 - bug: a rolled-back upgrade is re-applied without an override
   file: planner/rollback_refusals.go
-  was: "\tcase ps.Again:"
+  was: "\tcase ps.Reapply:"
   is: "\tcase ps.Topology != nil:"
   tests: [planner/simulator]
 - bug: a read-only command runs the topology's backup command
@@ -203,8 +203,8 @@
   tests: [planner/simulator]
 - bug: a run does not repeat the safety checks under the lock
   file: planner/rollout/guard_replan.go
-  was: "if b.run.Planner == nil || !b.run.plan.IsRecheckedUnderLock() {"
-  is: "if b.run.Planner == nil || beforeFirstStep {"
+  was: "if !b.run.plan.IsRecheckedUnderLock() {"
+  is: "if beforeFirstStep {"
   tests: [planner/simulator]
 - bug: a failed query defers no step
   file: planner/check_unknown.go
