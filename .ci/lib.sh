@@ -62,16 +62,16 @@ export_tools() {
   [[ ! -e $tools/coredns ]] || export QUORATE_COREDNS=$tools/coredns
 }
 
-# read_shard TABLE NAME sets `kind` and `selection` from a row of .ci/shards or .ci/gate. It sets the patterns `run` and `skip` so that a
-# test runs only in the first row of its kind that matches.
-read_shard() {
+# read_stage GROUP/NAME sets `kind` and `selection` from a row of .ci/stages.txt. It sets the patterns `run` and `skip` so that a test runs
+# only in the group's first row of its kind that matches.
+read_stage() {
   local rows
-  rows=$(grep -v -e '^#' -e '^$' "$1")
-  read -r _ kind selection < <(awk -v name="$2" '$1 == name' <<< "$rows") ||
-    { echo "$1 has no row $2. Choose from:" $(awk '{ print $1 }' <<< "$rows") >&2; exit 2; }
-  run="^Test(${selection%% *})"
-  [[ ${selection%% *} != . ]] || run=. # includes examples and the seeds of fuzz targets
-  skip="^\$$(awk -v name="$2" -v kind="$kind" '$1 == name { found = 1 } !found && $2 == kind { printf "|^Test(%s)", $3 }' <<< "$rows")"
+  rows=$(grep "^${1%%/*}/" .ci/stages.txt)
+  read -r _ kind selection _ < <(awk -v name="$1" '$1 == name' <<< "$rows") ||
+    { echo ".ci/stages.txt has no row $1. Choose from:" $(awk '{ print $1 }' <<< "$rows") >&2; exit 2; }
+  run="^Test($selection)"
+  [[ $selection != . ]] || run=. # includes examples and the seeds of fuzz targets
+  skip="^\$$(awk -v name="$1" -v kind="$kind" '$1 == name { found = 1 } !found && $2 == kind { printf "|^Test(%s)", $3 }' <<< "$rows")"
 }
 
 # remove_abandoned_sandboxes stops the sandboxes of test processes that were killed or timed out. They are named e2e-*-pPID.

@@ -1,4 +1,4 @@
-# Runs each shard of `make soak` (.ci/shards) as a job.
+# Runs each shard of `make soak` (.ci/stages.txt) as a job.
 name: soak
 on:
   schedule:
@@ -18,7 +18,7 @@ jobs:
         with: {persist-credentials: false}
       - id: list
         run: |
-          shards=$(jq --raw-input --null-input --compact-output '[inputs | capture("^(?<name>[^# ]+) +(?<kind>[a-z]+)")]' .ci/shards)
+          shards=$(jq --raw-input --null-input --compact-output '[inputs | capture("^soak/(?<name>[^ ]+) +(?<kind>[a-z]+)")]' .ci/stages.txt)
           echo "shards=$shards" >> "$GITHUB_OUTPUT"
 
   shard:

@@ -2,6 +2,7 @@ package architecture
 
 import (
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -34,7 +35,7 @@ type ciCheckout struct {
 func newCICheckout(t *testing.T) ciCheckout {
 	t.Helper()
 	c := ciCheckout{t, t.TempDir()}
-	for _, name := range []string{"run", "select", "gate", "stages", "release-check", "shards", "lib.sh"} {
+	for _, name := range []string{"run", "select", "stages", "stages.txt", "release-check", "lib.sh"} {
 		script, err := os.ReadFile(filepath.Join(repoRoot, ".ci", name))
 		assert.NilError(t, err)
 		c.write(".ci/"+name, string(script))
@@ -89,17 +90,55 @@ func (c ciCheckout) selectedStages(env string) (names []string) {
 	return names
 }
 
-// readStageTable returns the fields of each row of .ci/gate or .ci/shards.
-func readStageTable(t *testing.T, name string) (rows [][]string) {
+// readStageTable returns the fields of the rows of .ci/stages.txt whose names start with the prefix.
+func readStageTable(t *testing.T, prefix string) (rows [][]string) {
 	t.Helper()
-	table, err := os.ReadFile(filepath.Join(repoRoot, ".ci", name))
+	table, err := os.ReadFile(filepath.Join(repoRoot, ".ci/stages.txt"))
 	assert.NilError(t, err)
 	for line := range strings.Lines(string(table)) {
-		if fields := strings.Fields(line); len(fields) > 0 && line[0] != '#' {
+		if fields := strings.Fields(line); len(fields) > 0 && line[0] != '#' && strings.HasPrefix(line, prefix) {
 			rows = append(rows, fields)
 		}
 	}
 	return rows
+}
+
+// pathsColumn is only present in the rows that .ci/run considers.
+const pathsColumn = 4
+
+// alternatives expands the choices in a regular expression, such as a(b|c)|d to ab, ac and d.
+func alternatives(pattern string) []string {
+	at := regexp.MustCompile(`\(([^()]*\|[^()]*)\)`).FindStringSubmatchIndex(pattern)
+	if at == nil {
+		return strings.Split(pattern, "|")
+	}
+	var all []string
+	for choice := range strings.SplitSeq(pattern[at[2]:at[3]], "|") {
+		all = append(all, alternatives(pattern[:at[0]]+choice+pattern[at[1]:])...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
+}
+
+// After a file has moved, its pattern would silently stop selecting the stage.
+func TestEveryPathPatternMatchesAFile(t *testing.T) {
+	t.Parallel()
+	assert.DeepEqual(t, alternatives(`a(b|c(d|e))|f(g)?`), []string{"ab", "acd", "ace", "f(g)?"})
+	var files []string
+	assert.NilError(t, fs.WalkDir(repoFS{}, ".", func(name string, entry fs.DirEntry, err error) error {
+		if entry.IsDir() && (name == ".git" || name == "bin") {
+			return fs.SkipDir
+		}
+		files = append(files, name)
+		return err
+	}))
+	for _, row := range readStageTable(t, "") {
+		for _, paths := range row[min(pathsColumn, len(row)):] {
+			for _, pattern := range alternatives(paths) {
+				assert.Check(t, slices.ContainsFunc(files, regexp.MustCompile(pattern).MatchString), "%s: %s matches no file", row[0],
+					pattern)
+			}
+		}
+	}
 }
 
 func TestChangedPathsSelectStages(t *testing.T) {
@@ -108,16 +147,16 @@ func TestChangedPathsSelectStages(t *testing.T) {
 	c.write("internal/profiles/postgres/base/restore.py", "")
 	c.write("planner/rollout/lock.go", "")
 	selected := c.selectedStages("CI_BASE=HEAD CI_ROTATION=0")
-	for _, want := range []string{"postgres-restore", "postgres-faults", "lock", "wide", "race"} {
+	for _, want := range []string{"soak/postgres-restore", "soak/postgres-faults", "gate/lock", "gate/wide", "gate/race"} {
 		assert.Check(t, cmp.Contains(selected, want))
 	}
-	assert.Check(t, !slices.Contains(selected, "browser") && !slices.Contains(selected, "postgres-config"), selected)
-	assert.Check(t, cmp.Equal(selected[0], "postgres-restore"), "the tests of a profile come first")
+	assert.Check(t, !slices.Contains(selected, "gate/browser") && !slices.Contains(selected, "soak/postgres-config"), selected)
+	assert.Check(t, cmp.Equal(selected[0], "soak/postgres-restore"), "the tests of a profile come first")
 
 	c.mustRun("git update-ref refs/remotes/origin/main HEAD && git add . && git commit --quiet --message second")
 	assert.DeepEqual(t, c.selectedStages("CI_ROTATION=0"), selected)
 	c.mustRun("git update-ref refs/remotes/origin/main HEAD")
-	assert.Check(t, cmp.Contains(c.selectedStages(""), "lock"), "a fresh clone counts its recent commits")
+	assert.Check(t, cmp.Contains(c.selectedStages(""), "gate/lock"), "a fresh clone counts its recent commits")
 	_, code, _ := c.run("CI_BASE=unknown .ci/select")
 	assert.Equal(t, code, 2)
 }
@@ -126,7 +165,7 @@ func TestRotationReachesEveryStage(t *testing.T) {
 	t.Parallel()
 	c, want, reached := newCICheckout(t), map[string]bool{}, map[string]bool{}
 	for _, row := range readStageTable(t, "gate") {
-		if !strings.HasPrefix(row[0], "core-") && row[1] != "shard" {
+		if !strings.HasPrefix(row[0], "gate/core-") {
 			want[row[0]] = true
 		}
 	}
@@ -157,9 +196,9 @@ func TestRunDefersStagesWithoutCountingThem(t *testing.T) {
 		}
 		assert.Check(t, slices.Contains(targets, "gate/lock") == tt.runsLock && slices.Contains(targets, "gate/wide") == tt.runsWide, env)
 		assert.Check(t, strings.HasSuffix(output, fmt.Sprintf("\n%d passed, %d failed, 0 skipped\n", len(targets)-tt.code, tt.code)), env)
-		for _, row := range readStageTable(t, "gate") {
-			stage := "gate/" + row[0]
-			assert.Check(t, slices.Contains(targets, stage) != strings.Contains(output, "deferred: "+stage+" "), "%s: %s", env, stage)
+		for _, row := range readStageTable(t, "") {
+			ran, isDeferred := slices.Contains(targets, row[0]), strings.Contains(output, "deferred: "+row[0]+" ")
+			assert.Check(t, ran != isDeferred || len(row) <= pathsColumn, "%s: %s", env, row[0])
 		}
 	}
 }
@@ -179,21 +218,15 @@ func TestFullRunHasEveryTargetOfThePullRequestWorkflow(t *testing.T) {
 	assert.DeepEqual(t, slices.Sorted(slices.Values(targets)), slices.Sorted(maps.Keys(want)))
 }
 
-// The soak workflow runs the rows of .ci/shards, so a stage or a release check that names another shard would never run.
-func TestNamedShardsExist(t *testing.T) {
+func TestReleaseShardsExist(t *testing.T) {
 	t.Parallel()
 	makefile, err := os.ReadFile(filepath.Join(repoRoot, "Makefile"))
 	assert.NilError(t, err)
 	named := strings.Fields(strings.ReplaceAll(regexp.MustCompile(`RELEASE_SHARDS \?=((?:.*\\\n)*.*)`).FindStringSubmatch(string(makefile))[1],
 		`\`, ""))
-	for _, row := range readStageTable(t, "gate") {
-		if row[1] == "shard" {
-			named = append(named, row[2])
-		}
-	}
-	shards := readStageTable(t, "shards")
+	shards := readStageTable(t, "soak")
 	for _, name := range named {
-		assert.Check(t, slices.ContainsFunc(shards, func(row []string) bool { return row[0] == name }), name)
+		assert.Check(t, slices.ContainsFunc(shards, func(row []string) bool { return row[0] == "soak/"+name }), name)
 	}
 }
 
@@ -208,7 +241,7 @@ func TestEveryEndToEndTestHasAStageAndAShard(t *testing.T) {
 			source, err := os.ReadFile(file)
 			assert.NilError(t, err)
 			for _, test := range declaration.FindAllStringSubmatch(string(source), -1) {
-				unassigned["shards"] = append(unassigned["shards"], test[1])
+				unassigned["soak"] = append(unassigned["soak"], test[1])
 				if !strings.HasPrefix(string(source), "//go:build soak") {
 					unassigned["gate"] = append(unassigned["gate"], test[1])
 				}
@@ -221,16 +254,16 @@ func TestEveryEndToEndTestHasAStageAndAShard(t *testing.T) {
 					continue
 				}
 				patterns := []string{row[2]}
-				if strings.HasPrefix(row[0], "core-") { // a renamed test must not leave the core unnoticed
+				if strings.HasPrefix(row[0], "gate/core-") { // a renamed test must not leave the core unnoticed
 					patterns = strings.Split(row[2], "|")
 				}
 				for _, pattern := range patterns {
 					before := len(tests)
 					tests = slices.DeleteFunc(tests, regexp.MustCompile("^("+pattern+")").MatchString)
-					assert.Check(t, len(tests) < before, ".ci/%s: %s of row %s selects no test", table, pattern, row[0])
+					assert.Check(t, len(tests) < before, "%s of row %s selects no test", pattern, row[0])
 				}
 			}
-			assert.Check(t, cmp.Len(tests, 0), "tests without a row in .ci/%s", table)
+			assert.Check(t, cmp.Len(tests, 0), "tests without a %s stage", table)
 		}
 	}
 }

@@ -22,7 +22,7 @@ import (
 func findRawStatusReads(t *testing.T, pkg string) (found []string) {
 	t.Helper()
 	allowed := []string{
-		"ID", "UID", "ResourceVersion", "Revision", "Created", "IPs", "Node", "Zone", "Image", "Loose", "Return", "ReturnUpdated",
+		"ID", "UID", "ResourceVersion", "Revision", "Created", "IPs", "Node", "Zone", "Image", "Orphaned", "Return", "ReturnUpdated",
 		"IsUp", "Running",
 	}
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-json=ImportPath,Export,Dir,GoFiles", pkg).Output()

@@ -49,7 +49,7 @@ func TestSimulatorDoesNotUseSurvivalArithmetic(t *testing.T) {
 func survivalArithmeticNames() []string {
 	return []string{
 		"Layout", "DeclaredLayout", "LiveLayout", "Membership", "ObservedMembership", "DisplayedFaultTolerance", "WorstFaultTolerance",
-		"CanSpreadVoters", "HasPlacesFor", "DatabaseHasData", "LifecycleEvidence", "Lifecycle", "Applies", "DisruptionOf",
+		"CanSpreadVoters", "DatabaseHasData", "LifecycleEvidence", "Lifecycle", "Applies", "DisruptionOf",
 	}
 }
 

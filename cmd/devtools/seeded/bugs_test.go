@@ -64,7 +64,7 @@ func TestSeededBugsAreCaught(t *testing.T) {
 	all := loadSeededBugs(t)
 	stride, tried := max(1, len(all)/limit), 0
 	for i := stride / 2; i < len(all); i += stride {
-		t.Run(strconv.Itoa(i)+": "+all[i].Bug, func(t *testing.T) { // .ci/shards selects by the number
+		t.Run(strconv.Itoa(i)+": "+all[i].Bug, func(t *testing.T) { // .ci/stages.txt selects by the number
 			tried++
 			all[i].assertCaughtByTests(t)
 		})
