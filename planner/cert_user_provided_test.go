@@ -154,7 +154,7 @@ func TestShortLivedCertificatesAreNotDistributed(t *testing.T) {
 		{regions.CertDistributionEnabled, 100, false, true},
 		{"", 60, false, true},
 	} {
-		topology.Spec.TLS = regions.TLS{Mode: regions.TLSCertManager, Distribution: test.handOn}
+		topology.Spec.TLS = regions.TLS{Mode: regions.TLSCertManager, HandOn: test.handOn}
 		ca, err := certificates.NewCA("bank", now.AddDate(0, 0, test.days).Add(-certificates.CALifetime), rand.Reader)
 		if err != nil {
 			t.Fatal(err)

@@ -20,7 +20,7 @@ func addHealthCheck(ps *planState, b *planBuilder, after string) {
 }
 
 func (ps *planState) healthCheckInterval() string {
-	if own := ps.Topology.Spec.Rollout.HealthCheckInterval; own != "" {
+	if own := ps.Topology.Spec.Rollout.GateInterval; own != "" {
 		return own
 	}
 	return ps.Profile.Hooks.HealthCheck.Interval

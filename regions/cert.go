@@ -62,7 +62,7 @@ func (t *Topology) UsesCertManager() bool { return t.Spec.TLS.Mode == TLSCertMan
 
 // DistributesCertificates reports whether quorate distributes cert-manager's certificates, once all replicas trust their CA.
 func DistributesCertificates(t *Topology) bool {
-	return t.UsesCertManager() && t.Spec.TLS.Distribution == CertDistributionEnabled
+	return t.UsesCertManager() && t.Spec.TLS.HandOn == CertDistributionEnabled
 }
 
 // WritesCertificateSecrets reports whether quorate writes the certificate Secrets that the database pods mount.

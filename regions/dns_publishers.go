@@ -16,8 +16,8 @@ func (t *Topology) RFC2136Publishers() []RFC2136Publisher {
 // ExternalDNSServers returns the permanent DNS servers outside the clusters (host:port) that must resolve the replicas' names:
 // spec.dns.authorities, or else the RFC 2136 primaries.
 func (t *Topology) ExternalDNSServers() []string {
-	if len(t.Spec.DNS.Servers) > 0 {
-		return slices.Clone(t.Spec.DNS.Servers)
+	if len(t.Spec.DNS.Authorities) > 0 {
+		return slices.Clone(t.Spec.DNS.Authorities)
 	}
 	var out []string
 	for _, p := range t.RFC2136Publishers() {

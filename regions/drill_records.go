@@ -45,8 +45,7 @@ func RecordedDrills(states []ClusterState) []DrillRecord {
 	return out
 }
 
-// DrillNote holds further details of a drill. It is stored separately, because older versions of quorate drop unknown fields when they
-// rewrite a DrillRecord.
+// DrillNote holds further details of a drill. It is stored under its own key.
 type DrillNote struct {
 	Run  string `json:"run"`
 	User string `json:"who,omitempty"`

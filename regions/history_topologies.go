@@ -47,8 +47,7 @@ func redactedTopologyID(redacted string, hadSecrets bool) string {
 	return sha256Digest(redacted)
 }
 
-// redactedIDPrefix is prepended to redacted text when its ID is computed. An older quorate then rejects the entry, instead of writing
-// RedactedValue into a Secret.
+// redactedIDPrefix is prepended to redacted text when its ID is computed. It is part of the stored IDs.
 const redactedIDPrefix = "without secrets\n"
 
 func sha256Digest(text string) string {

@@ -156,10 +156,10 @@ func (r Rollout) SoakDuration() time.Duration { return parseDurationOrZero(r.Soa
 // TimeoutDuration returns the timeout of each wait. Valid after Parse.
 func (r Rollout) TimeoutDuration() time.Duration { return parseDurationOrZero(r.Timeout) }
 
-// HealthCheckIntervalDuration returns the interval between the two database health checks, or 0 for the profile's default. Valid after
+// GateIntervalDuration returns the interval between the two database health checks, or 0 for the profile's default. Valid after
 // Parse.
-func (r Rollout) HealthCheckIntervalDuration() time.Duration {
-	return parseDurationOrZero(r.HealthCheckInterval)
+func (r Rollout) GateIntervalDuration() time.Duration {
+	return parseDurationOrZero(r.GateInterval)
 }
 
 // FinalizeAfterDuration returns how long a finished upgrade can be rolled back. Valid after Parse.

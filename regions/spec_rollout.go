@@ -11,9 +11,9 @@ type Rollout struct {
 	// Soak is how long a run monitors health after updating a replica, before it continues with the next.
 	Soak    string `yaml:"soak,omitempty" json:"soak,omitempty"`
 	Timeout string `yaml:"timeout,omitempty" json:"timeout,omitempty"` // the timeout for each wait in a run
-	// HealthCheckInterval is the interval between the two database health checks that follow each replica's update. Default: set by the
+	// GateInterval is the interval between the two database health checks that follow each replica's update. Default: set by the
 	// profile.
-	HealthCheckInterval string `yaml:"gateInterval,omitempty" json:"gateInterval,omitempty"`
+	GateInterval string `yaml:"gateInterval,omitempty" json:"gateInterval,omitempty"`
 	// FinalizeAfter is how long a database upgrade can still be rolled back. The first apply after this period finalizes the upgrade.
 	// Default: the upgrade is finalized at the end of the run. Only for profiles whose database supports it.
 	FinalizeAfter string `yaml:"finalizeAfter,omitempty" json:"finalizeAfter,omitempty"`

@@ -22,9 +22,9 @@ type TLS struct {
 	// AlsoTrust contains PEM-encoded CA certificates that the replicas trust in addition to the issuers' CAs, such as the next CA during
 	// a rotation.
 	AlsoTrust string `yaml:"alsoTrust,omitempty" json:"alsoTrust,omitempty"`
-	// Distribution makes quorate distribute a certificate from cert-manager only once all replicas trust its CA, when enabled. By default,
+	// HandOn makes quorate distribute a certificate from cert-manager only once all replicas trust its CA, when enabled. By default,
 	// replicas receive a certificate as soon as it is issued.
-	Distribution string `yaml:"handOn,omitempty" json:"handOn,omitempty"`
+	HandOn string `yaml:"handOn,omitempty" json:"handOn,omitempty"`
 }
 
 // Issuer is a reference to a cert-manager issuer.

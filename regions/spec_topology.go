@@ -119,10 +119,10 @@ type Spec struct {
 	// clusters with --allow-removal. The setting is stored in the clusters, so a change to disabled takes effect from the next run.
 	// Default: enabled.
 	ScaleInProtection string `yaml:"scaleInProtection,omitempty" json:"scaleInProtection,omitempty"`
-	// Expansion enables multi-region expansion for your own manifests: quorate configures the replicas with their names in the DNS zone,
+	// Spread enables multi-region expansion for your own manifests: quorate configures the replicas with their names in the DNS zone,
 	// the seed DNS names and their locality, so that replicas in other regions can join. Default: disabled. Changing it triggers a
 	// rolling restart.
-	Expansion string `yaml:"spread,omitempty" json:"spread,omitempty"`
+	Spread string `yaml:"spread,omitempty" json:"spread,omitempty"`
 	// Identity gives every container of your own manifests environment variables and files with the replica's name in the DNS zone, its
 	// location, a numeric ID and the list of its peers. It requires spec.dns.zone, and a replica ID base for each cluster. Default:
 	// disabled. Changing it triggers a rolling restart.
@@ -241,9 +241,9 @@ type DNS struct {
 	TTL  string `yaml:"ttl,omitempty" json:"ttl,omitempty"`   // the TTL of the DNS records, in whole seconds
 	// Publish lists how the DNS records are published.
 	Publish []Publisher `yaml:"publish,omitempty" json:"publish,omitempty"`
-	// Servers are the permanent authoritative DNS servers (host:port) that must resolve a replica's name before it counts as ready.
+	// Authorities are the permanent authoritative DNS servers (host:port) that must resolve a replica's name before it counts as ready.
 	// Without any DNS server, `quorate apply` serves the zone from its own process, which only works in a sandbox.
-	Servers []string `yaml:"authorities,omitempty" json:"authorities,omitempty"`
+	Authorities []string `yaml:"authorities,omitempty" json:"authorities,omitempty"`
 }
 
 // Publisher is one method of publishing the DNS zone. Set exactly one field.

@@ -2,8 +2,8 @@ package regions
 
 import "quorate.dev/quorate/internal/survival"
 
-// Member and the other types of the fault tolerance calculation are implemented and documented in internal/survival. Other modules use
-// them through the names in this file.
+// Member and the other types of the fault tolerance calculation are part of the data model. They are declared in internal/survival,
+// because a profile needs some of them, and this package imports the profiles.
 type (
 	Member          = survival.Member
 	Layout          = survival.Layout

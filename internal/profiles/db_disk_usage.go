@@ -13,14 +13,14 @@ type DiskUsageQuery struct {
 	Used      string `yaml:"used"`
 	// MaxFill is the fraction of a disk above which the database places no more data on it.
 	MaxFill float64 `yaml:"maxFill"`
-	// CPU is the column with a replica's CPU utilisation, and MaxCPU is its highest sustainable value. Both are between 0 and 1.
-	CPU    string  `yaml:"cpu"`
-	MaxCPU float64 `yaml:"maxCPU"`
+	// CPUUsage is the column with a replica's CPU utilisation, and MaxCPU is its highest sustainable value. Both are between 0 and 1.
+	CPUUsage string  `yaml:"cpu"`
+	MaxCPU   float64 `yaml:"maxCPU"`
 }
 
 func (s DiskUsageQuery) validate(fieldPath string, port int) []error {
 	errs := s.Show.validate(fieldPath+".show", port)
-	if s.Address == "" || s.Capacity == "" || s.Available == "" || s.Used == "" || s.CPU == "" || !isFraction(s.MaxFill) ||
+	if s.Address == "" || s.Capacity == "" || s.Available == "" || s.Used == "" || s.CPUUsage == "" || !isFraction(s.MaxFill) ||
 		!isFraction(s.MaxCPU) {
 		errs = append(errs, fmt.Errorf("%s: the fields \"address\", \"capacity\", \"available\", \"used\" and \"cpu\" are required. "+
 			"The fields \"maxFill\" and \"maxCPU\" must be between 0 and 1", fieldPath))

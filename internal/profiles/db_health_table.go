@@ -80,7 +80,7 @@ type QuotaAlarmRule struct {
 	// Column must match the regular expression Pattern. If it is a list, every entry must.
 	Column  string `yaml:"column"`
 	Pattern string `yaml:"pattern"`
-	// Exempts is the MustBeTrue or MustBeEmpty column whose rule fails because of the alarm.
+	// Exempts is the mustBeTrue or mustBeEmpty column whose rule fails because of the alarm.
 	Exempts string `yaml:"exempts"`
 	// ExitCode is the command's exit code during the alarm.
 	ExitCode int `yaml:"exitCode"`

@@ -5,5 +5,5 @@
 // replication.go and constraints.go apply the system ranges and the replication rules that a database reports.
 //
 // The package is pure and imports no other package of this module. Package regions builds layouts from topologies and observed
-// clusters, and re-exports the types for other modules.
+// clusters.
 package survival

@@ -214,7 +214,7 @@ func (g healthChecker) isEnabled() bool {
 
 // waitUntilHealthy uses the topology's interval, or else the profile's.
 func (g healthChecker) waitUntilHealthy(ctx context.Context) error {
-	interval := g.run.Topology.Spec.Rollout.HealthCheckIntervalDuration()
+	interval := g.run.Topology.Spec.Rollout.GateIntervalDuration()
 	if interval == 0 {
 		interval = g.run.Profile.Hooks.HealthCheck.IntervalDuration()
 	}

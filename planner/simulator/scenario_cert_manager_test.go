@@ -17,7 +17,7 @@ import (
 func withCertManager(w testTopology) testTopology {
 	w.edit = func(t *regions.Topology) {
 		t.Spec.TLS = regions.TLS{
-			Mode: regions.TLSCertManager, Distribution: regions.CertDistributionEnabled,
+			Mode: regions.TLSCertManager, HandOn: regions.CertDistributionEnabled,
 			Issuer: &regions.Issuer{Name: "ours"},
 		}
 	}

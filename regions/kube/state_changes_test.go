@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The changes have their own key, so that an older quorate preserves them.
 func TestStateRoundTripsRunChanges(t *testing.T) {
 	t.Parallel()
 	written := map[string]string{

@@ -17,7 +17,7 @@ type stateKey struct {
 	critical bool
 }
 
-// stateKeys lists all keys. Other versions of quorate preserve unknown keys but not unknown fields, so new data needs a new key.
+// stateKeys lists all keys. A write preserves unknown ones.
 func stateKeys(r *regions.StateConfigMap) []stateKey {
 	return []stateKey{
 		{name: "inventory.json", field: &r.Inventory, alwaysWrite: true, critical: true},

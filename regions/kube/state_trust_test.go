@@ -9,7 +9,6 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// The trusted CAs have their own key, so that an older quorate preserves them.
 func TestStateRoundTripsTrustedCAs(t *testing.T) {
 	t.Parallel()
 	stored := map[string]string{

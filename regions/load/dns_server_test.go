@@ -168,7 +168,7 @@ func TestRandomTopologiesRoundTrip(t *testing.T) {
 		topology.Metadata.Name = word.Draw(t, "name")
 		s.Namespace = rapid.SampledFrom([]string{"1", "0x10", "1e3", "no", "2025-01-01"}).Draw(t, "namespace")
 		s.Rollout.Canary.Replicas = rapid.IntRange(0, 2).Draw(t, "canary")
-		s.Rollout.HealthCheckInterval = rapid.SampledFrom([]string{"", "3s"}).Draw(t, "gate interval")
+		s.Rollout.GateInterval = rapid.SampledFrom([]string{"", "3s"}).Draw(t, "gate interval")
 		for i := range s.Regions {
 			for j := range s.Regions[i].Clusters {
 				c := &s.Regions[i].Clusters[j]

@@ -76,7 +76,7 @@ func TestTopologyDefaults(t *testing.T) {
 	}
 	durations := []time.Duration{
 		s.DNS.TTLDuration(), s.Rollout.SoakDuration(), s.Rollout.Canary.SoakDuration(), s.Rollout.TimeoutDuration(),
-		s.Rollout.HealthCheckIntervalDuration(),
+		s.Rollout.GateIntervalDuration(),
 	}
 	if want := []time.Duration{10 * time.Second, 30 * time.Second, 30 * time.Second, 15 * time.Minute, 0}; !slices.Equal(durations, want) {
 		t.Errorf("durations %v, want %v", durations, want)
@@ -92,7 +92,7 @@ func TestTopologyDefaults(t *testing.T) {
 func TestDefaultsKeepExplicitValues(t *testing.T) {
 	topology, _ := mustParseFixture(t, "bank.yaml")
 	r := topology.Spec.Rollout
-	if r.Canary.SoakDuration() != 5*time.Minute || r.HealthCheckIntervalDuration() != 22*time.Second {
+	if r.Canary.SoakDuration() != 5*time.Minute || r.GateIntervalDuration() != 22*time.Second {
 		t.Errorf("rollout %+v", r)
 	}
 	west, ok := topology.ClusterByName("usw1")

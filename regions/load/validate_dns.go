@@ -20,7 +20,7 @@ type dnsValidator struct{ validator }
 func (c dnsValidator) validate() {
 	d := c.t.Spec.DNS
 	switch {
-	case d.Zone == "" && (!c.t.ProfileFacts().IsDNSZoneOptional() || c.t.HasIdentity() || len(d.Publish)+len(d.Servers) > 0):
+	case d.Zone == "" && (!c.t.ProfileFacts().IsDNSZoneOptional() || c.t.HasIdentity() || len(d.Publish)+len(d.Authorities) > 0):
 		c.errorf("spec.dns.zone", codeMissingDNSZone, "use a dedicated DNS zone, such as bank.db.example.com",
 			"spec.dns.zone is missing; every replica needs a DNS name in this zone")
 	case d.Zone != "" && (len(validation.IsDNS1123Subdomain(d.Zone)) > 0 || hasOverlongLabel(d.Zone) || looksLikeIPv4(d.Zone)):
@@ -37,7 +37,7 @@ func (c dnsValidator) validate() {
 	for i, p := range d.Publish {
 		c.validatePublisher(indexPath("spec.dns.publish", i), p)
 	}
-	for i, address := range d.Servers {
+	for i, address := range d.Authorities {
 		c.validateHostPort(indexPath("spec.dns.authorities", i), address)
 	}
 	c.forEachCluster(func(cl regions.Cluster, _ regions.Region, path string) {

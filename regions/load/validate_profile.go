@@ -186,7 +186,7 @@ func missingImageHint(database profiles.Profile) string {
 func (c profileValidator) validateRegionExpansion() {
 	const path = "spec.spread"
 	s := c.t.Spec
-	c.validateEnum(path, s.Expansion, regions.RegionExpansionModes())
+	c.validateEnum(path, s.Spread, regions.RegionExpansionModes())
 	own := s.Base != "" && c.t.ProfileFacts().Topology.UserBase
 	switch {
 	case !regions.HasRegionExpansion(c.t):

@@ -89,10 +89,10 @@ func TestRFC2136DefaultsAndDNSServers(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("publishers %v, want %v", got, want)
 	}
-	if got := topology.ExternalDNSServers(); !slices.Equal(got, topology.Spec.DNS.Servers) || len(got) == 0 {
+	if got := topology.ExternalDNSServers(); !slices.Equal(got, topology.Spec.DNS.Authorities) || len(got) == 0 {
 		t.Errorf("queried %v, want the DNS servers in the topology", got)
 	}
-	topology.Spec.DNS.Servers = nil
+	topology.Spec.DNS.Authorities = nil
 	if got := topology.ExternalDNSServers(); !slices.Equal(got, []string{"10.0.0.53:53", "[fd00::53]:53"}) {
 		t.Errorf("queried %v, want the primaries", got)
 	}

@@ -34,7 +34,7 @@ func (c rolloutValidator) validate() {
 		c.validateDuration("spec.rollout.canary.soak", r.Canary.Soak, 0)
 	}
 	if c.isSet("spec.rollout.gateInterval") {
-		c.validateDuration("spec.rollout.gateInterval", r.HealthCheckInterval, 0)
+		c.validateDuration("spec.rollout.gateInterval", r.GateInterval, 0)
 	}
 	c.validateApproveRegions(r.Approve)
 	if c.isSet("spec.rollout.finalizeAfter") {

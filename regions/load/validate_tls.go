@@ -123,11 +123,11 @@ func IsSafeContainerPath(path string) bool { return containerPathPattern.MatchSt
 func (c validator) validateIssuer() {
 	const issuer, also = "spec.tls.issuer", "spec.tls.alsoTrust"
 	tls := c.t.Spec.TLS
-	if at := "spec.tls.handOn"; tls.Distribution != "" || c.isSet(at) {
-		c.validateSupported(at, tls.Distribution, regions.CertDistributionModes(), regions.CertDistributionModes()...)
+	if at := "spec.tls.handOn"; tls.HandOn != "" || c.isSet(at) {
+		c.validateSupported(at, tls.HandOn, regions.CertDistributionModes(), regions.CertDistributionModes()...)
 	}
 	switch {
-	case tls.Mode != regions.TLSCertManager && (tls.Issuer != nil || tls.AlsoTrust != "" || tls.Distribution != ""):
+	case tls.Mode != regions.TLSCertManager && (tls.Issuer != nil || tls.AlsoTrust != "" || tls.HandOn != ""):
 		path := "spec.tls.handOn"
 		switch {
 		case tls.Issuer != nil:

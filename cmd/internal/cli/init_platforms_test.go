@@ -323,7 +323,7 @@ func TestInitRequiresProfileAndIssuerKind(t *testing.T) {
 	for _, kind := range []string{"Issuer", "ClusterIssuer"} {
 		tls := runInit(t, kubeconfig, ExitOK, "--registry=", "--issuer", "ca", "--issuer-kind", kind).topology.Spec.TLS
 		assert.Equal(t, tls.Issuer.Kind, kind)
-		assert.Equal(t, tls.Distribution, regions.CertDistributionEnabled)
+		assert.Equal(t, tls.HandOn, regions.CertDistributionEnabled)
 	}
 
 	explicit := runInit(t, kubeconfig, ExitOK, "--registry=", "--profile", "cockroachdb", "--image", "postgres:17")

@@ -44,7 +44,7 @@ func (w StubOptions) DesiredEntry(t *regions.Topology, services map[string]strin
 
 // dnsServersForCluster returns the in-cluster DNS server or, if there is none, the topology's authoritative DNS servers.
 func dnsServersForCluster(t *regions.Topology, name string) ([]netip.AddrPort, error) {
-	addresses := t.Spec.DNS.Servers
+	addresses := t.Spec.DNS.Authorities
 	if c, _ := t.ClusterByName(name); t.InClusterDNSServer() != nil {
 		addresses = c.DNSServers
 	}

@@ -27,7 +27,7 @@ const (
 func (z DeploymentDNS) VantagePoints(observed []planner.Observation, resolvers []string, fromClusters bool) []matrix.VantagePoint {
 	var out []matrix.VantagePoint
 	reverse := map[string][]string{}
-	servers := slices.Clone(z.Topology.Spec.DNS.Servers)
+	servers := slices.Clone(z.Topology.Spec.DNS.Authorities)
 	for _, p := range z.Topology.RFC2136Publishers() {
 		if !slices.Contains(servers, p.Server) {
 			servers = append(servers, p.Server)

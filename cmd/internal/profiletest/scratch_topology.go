@@ -73,7 +73,7 @@ func (s scratchSpec) topology(extra int) (*regions.Topology, error) {
 	spec := regions.Spec{
 		Profile: from.Profile, Base: from.Base, Image: s.production.ImageOf(s.cluster), HelperImage: from.HelperImage,
 		Advertised: from.Advertised, Container: from.Container, Components: from.Components, Patches: from.Patches,
-		DataChecks: from.DataChecks, Membership: from.Membership, Expansion: from.Expansion, PodSecurity: from.PodSecurity,
+		DataChecks: from.DataChecks, Membership: from.Membership, Spread: from.Spread, PodSecurity: from.PodSecurity,
 		Identity: from.Identity, ReplicaIDVariable: from.ReplicaIDVariable, PeerList: from.PeerList,
 		Parameters: from.Parameters, ClientAuthentication: from.ClientAuthentication, Sidecars: map[string]regions.Sidecar{},
 		FailoverTimeout: from.FailoverTimeout, SynchronousStandbys: from.SynchronousStandbys, ProfileRevision: from.ProfileRevision,
@@ -83,7 +83,7 @@ func (s scratchSpec) topology(extra int) (*regions.Topology, error) {
 		// The top-level domain .test is reserved (RFC 6761).
 		DNS: regions.DNS{Zone: s.name + ".test", TTL: "1s", Publish: publish},
 		Rollout: regions.Rollout{
-			Soak: "0s", HealthCheckInterval: from.Rollout.HealthCheckInterval, Timeout: s.options.Timeout.String(),
+			Soak: "0s", GateInterval: from.Rollout.GateInterval, Timeout: s.options.Timeout.String(),
 		},
 		Regions: []regions.Region{{Name: region, Clusters: []regions.Cluster{s.scratchCluster(extra)}}},
 	}

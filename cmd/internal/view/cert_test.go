@@ -68,7 +68,7 @@ func TestStatusReportsCertManagerRenewals(t *testing.T) {
 		Renewed: map[string]time.Time{"node": renewed}, RenewsItself: "databases/ours",
 	}}}
 	for _, distribution := range []string{"", regions.CertDistributionEnabled} {
-		topology := &regions.Topology{Spec: regions.Spec{TLS: regions.TLS{Mode: regions.TLSCertManager, Distribution: distribution}}}
+		topology := &regions.Topology{Spec: regions.Spec{TLS: regions.TLS{Mode: regions.TLSCertManager, HandOn: distribution}}}
 		got := newCertificateStatus(topology, states)
 		if distributes := distribution != ""; got == nil || got.PendingSince.Equal(renewed) != distributes ||
 			(got.Warning == "") != distributes ||

@@ -22,7 +22,7 @@ type Disk struct {
 // ReadDisks parses the output of the disk usage query.
 func ReadDisks(query profiles.DiskUsageQuery, stdout string) ([]Disk, error) {
 	parsed, err := parseCSVTable(profiles.HealthTable{
-		Name: "disks", Key: query.Address, SameEverywhere: []string{query.Capacity, query.Available, query.Used, query.CPU},
+		Name: "disks", Key: query.Address, SameEverywhere: []string{query.Capacity, query.Available, query.Used, query.CPUUsage},
 	}, stdout)
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func ReadDisks(query profiles.DiskUsageQuery, stdout string) ([]Disk, error) {
 		reserved := int64(float64(bytes[query.Capacity]) * (1 - query.MaxFill))
 		disk := Disk{Host: host, Used: bytes[query.Used], Free: max(0, bytes[query.Available]-reserved)}
 		disk.Capacity, disk.Available = bytes[query.Capacity], bytes[query.Available]
-		if busy, err := strconv.ParseFloat(r.columnText(query.CPU), 64); err == nil {
+		if busy, err := strconv.ParseFloat(r.columnText(query.CPUUsage), 64); err == nil {
 			disk.Busy = &busy
 		}
 		out = append(out, disk)
