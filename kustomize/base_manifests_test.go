@@ -50,13 +50,10 @@ func TestManifestEncodingsAreAccepted(t *testing.T) {
 		t.Fatalf("%d objects", len(want))
 	}
 	for name, encode := range map[string]func(string) string{
-		"with a byte order mark":         func(s string) string { return bom + s },
-		"two files with one each":        func(s string) string { return bom + strings.ReplaceAll(s, "---\n", "---\n"+bom) },
-		"CRLF line endings":              func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") },
-		"CR line endings":                func(s string) string { return strings.ReplaceAll(s, "\n", "\r") },
-		"UTF-16LE":                       func(s string) string { return encodeUTF16(binary.LittleEndian, bom+s) },
-		"UTF-16BE":                       func(s string) string { return encodeUTF16(binary.BigEndian, bom+s) },
-		"UTF-16 without byte order mark": func(s string) string { return encodeUTF16(binary.LittleEndian, s) },
+		"with a byte order mark": func(s string) string { return bom + s },
+		"CRLF line endings":      func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") },
+		"UTF-16LE":               func(s string) string { return encodeUTF16(binary.LittleEndian, bom+s) },
+		"UTF-16BE":               func(s string) string { return encodeUTF16(binary.BigEndian, bom+s) },
 		"UTF-16 with CRLF": func(s string) string {
 			return encodeUTF16(binary.LittleEndian, bom+strings.ReplaceAll(s, "\n", "\r\n"))
 		},

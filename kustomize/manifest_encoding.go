@@ -26,6 +26,9 @@ func diagnoseInvalidYAML(text []byte) (load.SyntaxError, bool) {
 	if e, exceeded := errors.AsType[yamlnode.LimitError](yamlnode.Check(text)); exceeded {
 		return load.SyntaxError{Line: e.Line, Message: yamlnode.Message, Hint: yamlnode.Hint}, true
 	}
+	if bytes.Contains(text, []byte("\r---")) { // kustomize would silently read only the first document
+		return load.SyntaxError{Line: 1, Message: "its lines end with only a carriage return", Hint: "save it with Unix line endings"}, true
+	}
 	_, suspect := load.DiagnoseText(text, 0)
 	if !suspect && !bytes.Contains(text, []byte("\t")) || utf8.Valid(text) && json.Valid(text) {
 		return load.SyntaxError{}, false

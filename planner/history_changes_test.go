@@ -22,7 +22,7 @@ func TestIntendedChangesSummary(t *testing.T) {
 		want    string
 	}{
 		"installation": {
-			newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "db:v1"),
+			newFakeDeployment(t, mustParseTopology(t, "cockroachdb", nineReplicaLayout, surviveRegionGoal), "v1"),
 			planner.Build, "installed v1",
 		},
 		"nothing": {baseline(same), planner.Build, ""},

@@ -15,8 +15,8 @@ import (
 type Upgrade struct {
 	// MinorUpgradeAdvice is optional advice for a minor or major upgrade.
 	MinorUpgradeAdvice string `yaml:"minorUpgradeAdvice"`
-	// Version reads the minor version of the data, such as 3.7, in a database without Finalization. DowngradeAdvice explains how to downgrade the
-	// data.
+	// Version reads the minor version of the data, such as 3.7, in a database without Finalization. DowngradeAdvice explains how to
+	// downgrade the data.
 	Version         *Hook  `yaml:"version"`
 	DowngradeAdvice string `yaml:"downgradeAdvice"`
 	// Path is nil if any version can be upgraded to any newer one.

@@ -41,7 +41,7 @@ func TestFlagsAreCheckedAgainstImageVersion(t *testing.T) {
 		"cipher-suites: [TLS_A, TLS_B]}")}
 	for _, c := range [][3]string{
 		{":v3.5.37", args("--feature-gates=InitialCorruptCheck=true"), exits},
-		{":3.5.21-0@sha256:00", args("-max-learners, '2'"), exits},
+		{":3.5.21-0@sha256:0123456789abcdef0123456789abcdef", args("-max-learners, '2'"), exits},
 		{":v3.6", args("--enable-v2=false"), exits},
 		{":v3.6.16", "args: [--enable-v2]", exits},
 		{":v3.7.3", script("exec etcd --experimental-initial-corrupt-check"), exits},
@@ -67,7 +67,7 @@ func TestFlagsAreCheckedAgainstImageVersion(t *testing.T) {
 		{":v3.6.16", script("etcd --election-timeout=60000 $MORE"), mayExit},
 
 		{":v3.5.37", args("--enable-v2, --experimental-initial-corrupt-check"), ""},
-		{"@sha256:00", args("--enable-v2, --max-learners=2"), ""},
+		{"@sha256:0123456789abcdef0123456789abcdef", args("--enable-v2, --max-learners=2"), ""},
 		{":2026.1", args("--enable-v2"), ""},
 		{":v3.6.16", args("--election-timeout=60000, --election-timeout=5000, --heartbeat-interval=1000"), ""},
 		{":v3.6.16", args("--auto-compaction-retention=1h30m, --quota-backend-bytes, '-1', --pre-vote, --log-level=WARN"), ""},

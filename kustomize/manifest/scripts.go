@@ -65,6 +65,12 @@ func (f configFile) interpreter() string {
 	return ""
 }
 
+// isUTF16 also matches a file without a byte order mark, whose first character has a zero byte.
+func (f configFile) isUTF16() bool {
+	start := []byte(f.content[:min(len(f.content), 2)])
+	return texts.IsUTF16(start) || slices.Contains(start, 0)
+}
+
 func (f configFile) isShellScript() bool {
 	return shellscript.IsShell(cmp.Or(f.interpreter(), strings.TrimPrefix(path.Ext(f.key), ".")))
 }
@@ -83,7 +89,7 @@ const (
 func (f configFile) diagnose(by launcher) (cause string, fatal bool) {
 	firstLine, _, _ := strings.Cut(f.content, "\n")
 	switch {
-	case texts.IsUTF16([]byte(f.content)):
+	case f.isUTF16():
 		return "is encoded as UTF-16", true
 	case by < byShell && f.interpreter() != "" && strings.Contains(firstLine, "\r"):
 		return causeLineEndings, true
@@ -103,7 +109,7 @@ func checkScriptFiles(object map[string]any, reported []Finding) []Finding {
 	for _, f := range configFilesOf(object) {
 		// Other interpreters accept CRLF and a byte order mark.
 		isUnreadable := slices.Contains([]string{".py", ".pl", ".rb", ".js", ".lua", ".sql"}, path.Ext(f.key)) &&
-			texts.IsUTF16([]byte(f.content))
+			f.isUTF16()
 		if !isUnreadable && f.interpreter() == "" && !f.isShellScript() {
 			continue
 		}

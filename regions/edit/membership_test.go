@@ -46,13 +46,12 @@ func TestSetDynamicMembership(t *testing.T) {
 	}
 }
 
-func TestSetDynamicMembershipKeepsEncoding(t *testing.T) {
+func TestSetDynamicMembershipSavesUTF16AsUTF8(t *testing.T) {
 	t.Parallel()
 	encoder := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder()
 	before, err := encoder.Bytes([]byte("# zürich😀\r\nspec:\r\n  profile: etcd\r\n"))
 	assert.NilError(t, err)
-	want, err := encoder.Bytes([]byte("# zürich😀\r\nspec:\r\n  membership: dynamic\r\n  profile: etcd\r\n"))
-	assert.NilError(t, err)
+	want := []byte("\ufeff# zürich😀\r\nspec:\r\n  membership: dynamic\r\n  profile: etcd\r\n")
 	got, err := SetDynamicMembership(before)
 	assert.NilError(t, err)
 	assert.DeepEqual(t, got, want)

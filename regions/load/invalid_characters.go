@@ -15,8 +15,8 @@ import (
 )
 
 // DiagnoseText explains why a file was rejected, if the cause is its encoding, a Markdown code fence or an invisible character. text is
-// the result of ToUTF8, and line is where parsing failed (0 if unknown). The result never quotes the file, so it is safe for files with
-// secrets. Invisible characters are legal in YAML values: a finding alone is no reason to reject a file.
+// the result of texts.Decode, and line is where parsing failed (0 if unknown). The result never quotes the file, so it is safe for files
+// with secrets. Invisible characters are legal in YAML values: a finding alone is no reason to reject a file.
 func DiagnoseText(text []byte, line int) (SyntaxError, bool) {
 	if e, found := findIllegalCharacter(text); found {
 		return e, true

@@ -9,7 +9,7 @@ import (
 )
 
 // explainYAMLError adds the likely cause to the error for a drill or settings file, if that is its encoding, a Markdown code fence or an
-// invisible character. For invalid YAML it returns the same diagnosis as for a topology. text is the result of regions.ToUTF8.
+// invisible character. For invalid YAML it returns the same diagnosis as for a topology. text is the result of texts.Decode.
 func explainYAMLError(err error, text []byte) error {
 	if syntax := load.CheckYAMLSyntax(text); syntax != nil {
 		return fmt.Errorf("invalid YAML: %w", load.ExplainYAMLError(syntax, text))

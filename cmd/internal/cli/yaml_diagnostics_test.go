@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/sampling"
@@ -99,10 +98,9 @@ func TestEveryYAMLFileInEveryEncoding(t *testing.T) {
 		want, code := runWithFiles(t, validInputFiles(t), commandThatReadsFile(file))
 		assert.Equal(t, code, 0, want)
 		for name, e := range sampling.Map(t, 2, map[string]encoding.Encoding{
-			"UTF-8 with BOM":       unicode.UTF8BOM,
-			"UTF-16LE":             unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
-			"UTF-16BE without BOM": unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
-			"UTF-32LE":             utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
+			"UTF-8 with BOM": unicode.UTF8BOM,
+			"UTF-16BE":       unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+			"UTF-16LE":       unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
 		}) {
 			t.Run(file+" in "+name, func(t *testing.T) {
 				files := validInputFiles(t)
@@ -129,6 +127,7 @@ func TestEveryYAMLFileGetsTheSameDiagnosis(t *testing.T) {
 		"fence":          func(s string) string { return "```yaml\n" + s + "```\n" },
 		"no-break space": func(s string) string { return strings.Replace(s, ": ", ":\u00a0", 1) },
 		"Latin-1":        func(s string) string { return s + "# Z\xfcrich\n" },
+		"zero bytes":     func(s string) string { return strings.Join(strings.Split(s, ""), "\x00") },
 		"escape":         func(s string) string { return s + "\x1b[0m" },
 	} {
 		for file := range valid {
@@ -232,5 +231,23 @@ func TestHelmChartErrorsSuggestHelmTemplate(t *testing.T) {
 			assert.Equal(t, errs[0].Code, test.code)
 			assert.Assert(t, strings.Contains(errs[0].Message, "helm template"), errs)
 		})
+	}
+}
+
+// kustomize must not silently read only the first document of such a file.
+func TestUnreadableDocumentSeparatorsAreRejected(t *testing.T) {
+	const second = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: second}\n"
+	for _, file := range []string{"base/db.yaml", "extra/map.yaml"} {
+		first := validInputFiles(t)[file]
+		for name, text := range map[string]string{
+			"carriage returns":         strings.ReplaceAll(first+"---\n"+second, "\n", "\r"),
+			"a mark before a marker":   first + "\ufeff---\n" + second,
+			"a mark after a separator": first + "---\n\ufeff" + second,
+		} {
+			files := validInputFiles(t)
+			files[file] = text
+			output, code := runWithFiles(t, files, commandThatReadsFile(file))
+			assert.Check(t, code == ExitInvalid && strings.Contains(output, filepath.Base(file)), "%s in %s: %s", name, file, output)
+		}
 	}
 }

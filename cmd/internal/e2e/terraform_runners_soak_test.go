@@ -48,7 +48,7 @@ func (tf *terraformWorkspace) onNewRunner() *terraformWorkspace {
 func newRunnerWorkspace(t *testing.T, name, kubeconfig string, prepare func(*terraformWorkspace)) *terraformWorkspace {
 	t.Helper()
 	tool, d := requireTerraform(t), newTestDeployment(t, sharedSandbox(t, "gate-on"), name)
-	d.writeTopology(func(s *topologySettings) { s.Replicas, s.TLS = replicasPerCluster(1), "builtin" })
+	d.writeTopology(func(s *topologySettings) { s.Replicas, s.TLS = replicasPerCluster(2), "builtin" })
 	tf, resources := &terraformWorkspace{tool, d, t.TempDir()}, ""
 	if strings.HasPrefix(kubeconfig, "local_sensitive_file") {
 		resources = fmt.Sprintf("resource \"local_sensitive_file\" \"kubeconfig\" {\n  filename = \"${path.module}/kubeconfig\"\n"+

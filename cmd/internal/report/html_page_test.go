@@ -41,9 +41,9 @@ func TestPageTitleAndAuthor(t *testing.T) {
 func TestDescribeImageVersions(t *testing.T) {
 	t.Parallel()
 	for change, want := range map[imageChange]string{
-		{"host:5000/db:v1", "host:5000/db:v2@sha256:ab"}: "from v1 to v2",
-		{"db:v1", "mirror/db:v1"}:                        "from db:v1 to mirror/db:v1",
-		{"host:5000/db", "db:v2"}:                        "from host:5000/db to db:v2",
+		{"host:5000/db:v1", "host:5000/db:v2@sha256:" + strings.Repeat("ab", 32)}: "from v1 to v2",
+		{"db:v1", "mirror/db:v1"}: "from db:v1 to mirror/db:v1",
+		{"host:5000/db", "db:v2"}: "from host:5000/db to db:v2",
 	} {
 		assert.Equal(t, change.describeVersions(), want)
 	}

@@ -105,6 +105,8 @@ func TestUnusableArchivesAreRefused(t *testing.T) {
 		{tarred("old", valid, "new", valid[:9000]), errSeveralSnapshots},
 		{tarred("old", valid, "member/snap/db", databaseFile()), errSeveralSnapshots},
 		{tarred("old", valid, "new.zip", zipped("new", valid, "README", "")), errSeveralSnapshots},
+		{tarred("old", valid, "new", "\x28\xb5\x2f\xfd"+large[:300]), errSeveralSnapshots},
+		{tarred("old.db", valid, "new.db.asc", strings.Repeat("armoured\n", 50)), errSeveralSnapshots},
 		{tarred("old.db", valid, "new.db", ""), errSeveralSnapshots},
 		{tarred("old", valid) + tarred("new", valid), errTrailingData},
 		{strings.TrimSuffix(tarred("old", valid), large[:1024]), io.ErrUnexpectedEOF},

@@ -58,7 +58,7 @@ func selectEntry(ctx context.Context, archive candidate, p profiles.Profile, lim
 	}
 	err, format := walker.walkFile(archive.Path), archive.damage.wrapper
 	unpack := "unpack it with `" + format.command + "`, and pass the snapshot that you want"
-	switch databases := possibleSnapshots(all); {
+	switch databases := possibleSnapshots(all, p.Snapshots.DataFile); {
 	case err != nil && archive.wasConverted:
 		archive.damage.Damage = Converted
 	case err != nil:
@@ -79,8 +79,9 @@ func selectEntry(ctx context.Context, archive candidate, p profiles.Profile, lim
 
 // possibleSnapshots also returns the entries that could be a snapshot in a format that quorate cannot read: binary ones, and others that
 // are named like a snapshot, such as an empty new.db or an encrypted new.db.asc beside old.db.
-func possibleSnapshots(entries []candidate) []candidate {
+func possibleSnapshots(entries []candidate, dataFile string) []candidate {
 	const minSize = 256 // excludes checksum files
+	dataDir, _, _ := strings.Cut(dataFile, "/") // its other files, such as the write-ahead log, belong to the database file
 	return lists.Filter(entries, func(c candidate) bool {
 		name := path.Base(c.Entry)
 		isNamedAlike := slices.ContainsFunc(entries, func(other candidate) bool {
@@ -94,6 +95,8 @@ func possibleSnapshots(entries []candidate) []candidate {
 			return isNamedAlike
 		case c.damage.size <= minSize || strings.HasPrefix(name, "."): // macOS adds hidden binary files
 			return false
+		case strings.Contains("/"+c.Entry, "/"+dataDir+"/"):
+			return isNamedAlike
 		}
 		return !c.isText || isNamedAlike
 	})
