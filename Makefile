@@ -313,8 +313,10 @@ microbench: ## run the Go benchmarks and save the results to bin/microbench.txt 
 DEEP := staticcheck,govet,unparam,contextcheck,unused,modernize,exhaustive,nolintlint
 
 .PHONY: lint
-lint: ## run ruff, mypy and golangci-lint, which come from conda-forge if micromamba is installed
+lint: ## run ruff, mypy and golangci-lint, which come from conda-forge if micromamba is installed, and look for dead code
 	@.ci/lint-python
+	@echo '== deadcode'; dead=$$(GOMEMLIMIT=4GiB go run -modfile=.tools/lint/go.mod golang.org/x/tools/cmd/deadcode -test -tags soak ./...); \
+	[[ -z $$dead ]] || { echo "$$dead"; echo 'Neither quorate nor a test calls these functions. Delete them.'; exit 1; }
 	@for module in $(MODULES); do \
 		echo "== golangci-lint in $$module"; less=; [[ $$module != cmd/internal/e2e/* ]] || less=--disable=$(DEEP); \
 		(cd $$module && $(LINT) run --config $(CURDIR)/.golangci.yml $$less ./...) || exit 1; \

@@ -28,7 +28,7 @@ var apiVersionPattern = regexp.MustCompile(`(?m)^[^#\n]*\bapiVersion["']?[ \t]*:
 // as a failed export: with only the stub entry, the cluster would resolve no other names.
 func ParseCorefileSource(text, configMap string) (CorefileSource, error) {
 	file := CorefileSource{Corefile: text, text: text}
-	if apiVersionPattern.MatchString(text) {
+	if apiVersionPattern.MatchString(text) || strings.ContainsRune(text, 0) { // the error then names the encoding
 		var err error
 		if file, err = readManifest(text, configMap); err != nil {
 			return file, err

@@ -23,9 +23,8 @@ import (
 // classifyError wraps a request's error in the matching error type. ctx is the caller's context: its expiry does not make the cluster
 // Unreachable.
 func (c *connection) classifyError(ctx context.Context, operation string, err error) error {
-	var classified interface{ markClassified() }
 	switch {
-	case err == nil || errors.As(err, &classified):
+	case err == nil || errors.As(err, new(*Unreachable)) || errors.As(err, new(*Forbidden)):
 		return err
 	case isAuthFailure(err):
 		return &Forbidden{Cluster: c.name, Attempt: operation, Err: err}
@@ -82,9 +81,6 @@ func (c *connection) contextExpiredError(ctx context.Context, operation string, 
 	}
 	return requestError{c.name, operation + ": timed out at " + deadline.UTC().Format(time.RFC3339), err}
 }
-
-func (e *Unreachable) markClassified() {}
-func (e *Forbidden) markClassified()   {}
 
 // isAuthFailure recognises a 401, an RBAC denial, and the untyped errors of client-go's credential plugins
 // (plugin/pkg/client/auth/exec).

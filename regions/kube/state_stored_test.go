@@ -45,7 +45,8 @@ func TestStoredStateOfPostgresOpens(t *testing.T) {
 				assert.Assert(t, run.User != "" && run.StatefulSetsDigest != "" && !run.Updated.IsZero(), run)
 			}
 			assert.DeepEqual(t, parseLeaseTerm(&stored.Lease).Quorum.Voters, []string{"ap1", "eu1", "us1"})
-			assert.Equal(t, len(regions.ParseMemberList(stored.Members.Data, "").Replicas), 3)
+			members := regions.ParseMemberList(stored.Members.Data, "")
+			assert.Assert(t, members.State == "closed" && members.InitialState == "existing", members)
 		})
 	}
 }

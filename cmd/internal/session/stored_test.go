@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
+	"gotest.tools/v3/assert/cmp"
 	"k8s.io/apimachinery/pkg/util/json"
 
 	"quorate.dev/quorate/kustomize/manifest"
@@ -56,7 +57,7 @@ func TestStoredPostgresDeployments(t *testing.T) {
 			saved, err := planner.DecodeSaved(readCompressed(t, name+".plan.json.gz"))
 			assert.NilError(t, err)
 			assert.Assert(t, saved.Summary.Disruptive > 0)
-			t.Log(saved.OfflineDrift(d.OfflinePlanInput()))
+			assert.Assert(t, cmp.Len(saved.OfflineDrift(d.OfflinePlanInput()), 0))
 		})
 	}
 }

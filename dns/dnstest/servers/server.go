@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"syscall"
 )
 
 // Server is a DNS server process. It is not safe for concurrent use.
@@ -112,11 +111,3 @@ func (s *Server) Start(ctx context.Context) error {
 
 // Running reports whether the server was started and has not been stopped or killed.
 func (s *Server) Running() bool { return s.cmd != nil }
-
-// Reload sends SIGHUP to reload the server's files. It fails for PowerDNS and CoreDNS.
-func (s *Server) Reload() error {
-	if s.Kind == PowerDNS || s.Kind == CoreDNS {
-		return fmt.Errorf("%s does not reload on SIGHUP", s.Kind)
-	}
-	return s.sendSignal(syscall.SIGHUP, false)
-}

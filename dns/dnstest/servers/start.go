@@ -94,9 +94,6 @@ func (p *TestServer) Restart(t testing.TB) {
 	p.Start(t)
 }
 
-// Reload makes the server reload its files.
-func (p *TestServer) Reload(t testing.TB) { mustSucceed(t, p.Server.Reload()) }
-
 func mustSucceed(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {

@@ -1,8 +1,6 @@
 package endpoints
 
 import (
-	"net"
-	"strconv"
 	"time"
 
 	"quorate.dev/quorate/internal/profiles"
@@ -33,8 +31,6 @@ func ServiceIn(t *regions.Topology, c regions.Cluster, objects []map[string]any)
 		Port: findServicePort(t.Metadata.Name, t.ProfileFacts().Endpoints.Port, objects),
 	}
 }
-
-func (s Service) String() string { return net.JoinHostPort(s.Host, strconv.Itoa(s.Port)) }
 
 // ProbeRequest is the argument of a profile's endpoints.probe.
 type ProbeRequest struct {
