@@ -39,8 +39,10 @@ func loadProfileForTopology(t *regions.Topology) (profiles.Profile, error) {
 }
 
 func tlsConnectionOptions(t *regions.Topology) profiles.ConnectionOptions {
-	opts := profiles.ConnectionOptions{CertDir: strings.TrimSuffix(t.CertificatesDirectory(), "/"),
-		AdvertisedScheme: advertisedURLScheme(t)}
+	opts := profiles.ConnectionOptions{
+		CertDir:          strings.TrimSuffix(t.CertificatesDirectory(), "/"),
+		AdvertisedScheme: advertisedURLScheme(t),
+	}
 	facts := t.ProfileFacts()
 	for _, issued := range facts.Certificates.Issued {
 		if custom := t.Spec.TLS.Files; custom != nil && !issued.Server {

@@ -176,7 +176,8 @@ func generatedFileHeader(t *regions.Topology) string {
 
 // overlayTemplateValues extends the base values with those of a cluster.
 func overlayTemplateValues(base templateValues, t *regions.Topology, p profiles.Profile, region regions.Region,
-	c regions.Cluster) templateValues {
+	c regions.Cluster,
+) templateValues {
 	v := base
 	v.OverlayNote, v.Set = overlayHeaderComment(c), t.Metadata.Name
 	v.Base, v.Cluster, v.Region, v.Namespace = basePathFromOverlay, c.Name, region.Name, c.Namespace

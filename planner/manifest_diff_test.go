@@ -149,8 +149,10 @@ func TestDescribeTemplateChange(t *testing.T) {
 			{Path: "a"}, {Path: "spec.containers[db].image", Before: "r.example:5000/db:v1", After: "r.example:5000/db:v2"},
 		},
 		"image r.example:5000/db:v1 → db:v1": {{Path: "spec.containers[db].image", Before: "r.example:5000/db:v1", After: "db:v1"}},
-		"image v1 → 0123456789abcdef0123456789abcdef": {{Path: "spec.containers[db].image", Before: "db:v1",
-			After: "db@sha256:0123456789abcdef0123456789abcdef"}},
+		"image v1 → 0123456789abcdef0123456789abcdef": {{
+			Path: "spec.containers[db].image", Before: "db:v1",
+			After: "db@sha256:0123456789abcdef0123456789abcdef",
+		}},
 		"a changes":                  {{Path: "a"}},
 		"a, b change":                {{Path: "a"}, {Path: "b"}},
 		"a and 2 more fields change": {{Path: "a"}, {Path: "b"}, {Path: "c"}},

@@ -289,8 +289,10 @@ func TestVolumeChangeRefusals(t *testing.T) {
 		"replace with too much data": {func(s *volumeFixture) {
 			s.prepareStorageClassMigration()
 			s.editInput = func(in *planner.Input) {
-				in.Headroom.Disks = []dboutput.Disk{{Host: planner.Hostname(s.topology, mustParseReplicaID(s, "euw1/bank-0")),
-					Used: 21 << 30}}
+				in.Headroom.Disks = []dboutput.Disk{{
+					Host: planner.Hostname(s.topology, mustParseReplicaID(s, "euw1/bank-0")),
+					Used: 21 << 30,
+				}}
 			}
 		}, "no-room"},
 	} {

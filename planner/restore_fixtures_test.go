@@ -183,8 +183,10 @@ func (f *recoveryFixture) recordRestore(phase regions.RestorePhase) {
 func (f *recoveryFixture) retainVolumes(cluster string) {
 	state := f.state(cluster)
 	for _, v := range planner.ReplicaVolumes(*state, f.in.Now) {
-		state.RetainedPVCs = append(state.RetainedPVCs, regions.RetainedVolume{PVC: v.RetainedPVCName(), Replica: v.Replica,
-			Volume: v.Volume})
+		state.RetainedPVCs = append(state.RetainedPVCs, regions.RetainedVolume{
+			PVC: v.RetainedPVCName(), Replica: v.Replica,
+			Volume: v.Volume,
+		})
 	}
 	state.PVCs = nil
 }

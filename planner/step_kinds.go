@@ -225,8 +225,10 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{Kind: KindHook, Hook: HookApproveProfile, Everywhere: true, HistoryChange: regions.ChangeProfile},
 	{Kind: KindHook, Hook: HookOwner, Everywhere: true, KeepsTemplate: true, Completes: true},
-	{Kind: KindHook, Hook: HookLeaderRegions, matches: func(p Payload) bool { return p.IsRequested },
-		HistoryChange: regions.ChangeLeaderRegions},
+	{
+		Kind: KindHook, Hook: HookLeaderRegions, matches: func(p Payload) bool { return p.IsRequested },
+		HistoryChange: regions.ChangeLeaderRegions,
+	},
 	{Kind: KindHook, Hook: HookLeaderRegions},
 	{
 		Kind: KindHook, Hook: HookConfigure, matches: func(p Payload) bool { return p.LowersRetention }, Everywhere: true,
@@ -248,8 +250,10 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindHook, Hook: HookAccounts, Everywhere: true, HistoryChange: regions.ChangeAccounts, settingChanges: accountsSettingChanges},
 	{Kind: KindHook, Hook: HookBackup, Open: "the backup"},
 	{Kind: KindHook, Hook: HookPromote, Everywhere: true, RBACMode: "restore", Open: "replaying the log"},
-	{Kind: KindHook, Hook: HookImport, KeepsTemplate: true, Everywhere: true, Completes: true, HistoryChange: regions.ChangeImport,
-		Open: "the import"},
+	{
+		Kind: KindHook, Hook: HookImport, KeepsTemplate: true, Everywhere: true, Completes: true, HistoryChange: regions.ChangeImport,
+		Open: "the import",
+	},
 	{Kind: KindHook, Hook: HookCheckImage, requirements: []payloadRequirement{requirePool}, IsAuxiliary: true, TestsInPod: true},
 	{Kind: KindHook, Hook: HookCheckRepository, matches: func(p Payload) bool { return p.Pool != "" }, IsAuxiliary: true, TestsInPod: true},
 	{Kind: KindHook, Hook: HookCheckRepository, TestsInPod: true},

@@ -127,8 +127,10 @@ func TestOrphanWithMissingLabelGetsHint(t *testing.T) {
 	in := w.buildInput()
 	state := &in.Observed[0].State
 	id := regions.ReplicaID{Cluster: state.Cluster, Pool: "bank"}
-	state.Pods = []regions.PodState{{ID: id, Phase: "Running", Ready: true,
-		Orphaned: &regions.OrphanedPod{PVCs: pvcNamesOfReplica(in, id)}}}
+	state.Pods = []regions.PodState{{
+		ID: id, Phase: "Running", Ready: true,
+		Orphaned: &regions.OrphanedPod{PVCs: pvcNamesOfReplica(in, id)},
+	}}
 	desired, _ := desiredStatefulSet(in, state.Cluster)["spec"].(map[string]any)
 	desired["selector"] = map[string]any{"matchLabels": map[string]any{"app": "db"}}
 	refusals := planner.Build(in).Refusals

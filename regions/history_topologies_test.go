@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
-
 )
 
 func TestStripCommentsKeepsTopology(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"gotest.tools/v3/assert"
-
 )
 
 func TestQuantitiesCompareByValue(t *testing.T) {

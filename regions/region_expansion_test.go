@@ -3,7 +3,6 @@ package regions
 import (
 	"slices"
 	"testing"
-
 )
 
 // With spec.base, a field that requires spec.spread or is unsupported is reported at its own path.

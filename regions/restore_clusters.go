@@ -69,8 +69,10 @@ func ClustersOutside(remaining, file *Topology, states []ClusterState, selects f
 	}
 	for _, c := range file.OrderedClusters() {
 		if remaining.RegionOf(c.Name) == "" {
-			byName[c.Name] = RemovedCluster{Cluster: c.markedForRemoval(), Region: file.RegionOf(c.Name), UID: uids[c.Name],
-				ListedBy: peers}
+			byName[c.Name] = RemovedCluster{
+				Cluster: c.markedForRemoval(), Region: file.RegionOf(c.Name), UID: uids[c.Name],
+				ListedBy: peers,
+			}
 		}
 	}
 	var out []RemovedCluster

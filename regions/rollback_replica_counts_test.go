@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gotest.tools/v3/assert"
-
 )
 
 // A rollback reverts a change of replica counts without reverting the upgrade before it.

@@ -8,7 +8,6 @@ import (
 
 	"gotest.tools/v3/golden"
 	"pgregory.net/rapid"
-
 )
 
 // perZoneTopologyYAML returns good/bank.yaml with a StatefulSet per zone, and the given old/new replacements.

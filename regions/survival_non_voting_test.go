@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
-
 )
 
 func parseWithPools(settings string) (*Topology, Problems) {

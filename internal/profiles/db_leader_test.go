@@ -16,8 +16,10 @@ func TestValidateLeaderKeys(t *testing.T) {
 		want   string
 	}{
 		{Hooks{}, nil, ""},
-		{Hooks{LeadershipTransfer: query, HealthCheck: tables, WriteAudit: audit},
-			&Client{RunOn: RunOnLeader, ConnectionString: "db://{endpoints}/${X}"}, ""},
+		{
+			Hooks{LeadershipTransfer: query, HealthCheck: tables, WriteAudit: audit},
+			&Client{RunOn: RunOnLeader, ConnectionString: "db://{endpoints}/${X}"}, "",
+		},
 		{Hooks{HealthCheck: tables}, nil, `hooks.healthCheck.tables[1].runOn: "leader" requires`},
 		{Hooks{WriteAudit: audit}, nil, `hooks.writeAudit.runOn: "leader" requires`},
 		{Hooks{}, &Client{RunOn: RunOnLeader}, `client.runOn: "leader" requires`},

@@ -119,8 +119,13 @@ func (m Members) validate(fieldPath string, port int) []error {
 	for _, named := range []struct {
 		name string
 		hook *Hook
-	}{{"preAdd", m.PreAdd}, {"postAdd", m.PostAdd}, {"preRemove", m.PreRemove}, {"cancelRemoval", m.CancelRemoval},
-		{"draining", m.Draining}} {
+	}{
+		{"preAdd", m.PreAdd},
+		{"postAdd", m.PostAdd},
+		{"preRemove", m.PreRemove},
+		{"cancelRemoval", m.CancelRemoval},
+		{"draining", m.Draining},
+	} {
 		if named.hook != nil {
 			hook := *named.hook
 			if named.hook == m.PreAdd || named.hook == m.PostAdd {

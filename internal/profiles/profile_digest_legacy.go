@@ -8,7 +8,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-
 )
 
 // Released versions hashed the JSON of a profile's Go struct, including its connection settings. The profile's former/ directory keeps

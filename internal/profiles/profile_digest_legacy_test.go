@@ -5,7 +5,6 @@ import (
 	"testing/fstest"
 
 	"gotest.tools/v3/assert"
-
 )
 
 // A new profile needs no legacy definition, and the plain variant is the fallback for TLS.

@@ -103,8 +103,10 @@ func TestNodeRegionLabelsAreChecked(t *testing.T) {
 	withNodeRegions := func(regionsOfNodes ...string) expansionFixture {
 		m := newExpansionFixture(t, etcdScriptManifest)
 		for i, region := range regionsOfNodes {
-			m.Into[i].Resources.Nodes = []regions.NodeHeadroom{{Name: "a",
-				Labels: map[string]string{"topology.kubernetes.io/region": region}}}
+			m.Into[i].Resources.Nodes = []regions.NodeHeadroom{{
+				Name:   "a",
+				Labels: map[string]string{"topology.kubernetes.io/region": region},
+			}}
 		}
 		return m
 	}

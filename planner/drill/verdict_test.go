@@ -45,7 +45,8 @@ func TestEvaluateRecoveryTime(t *testing.T) {
 		"outage after the drill":          {reportsWith(out(370, 390)), "", Failed},
 		"brief outage after the drill":    {reportsWith(out(370, 375)), "", Passed},
 		"never ran": {
-			[]ProbeReport{NewProbeReport("a", "", time.Second, []Sample{{Sent: at(1), Error: "forbidden", IsSkipped: true}})}, "",
+			[]ProbeReport{NewProbeReport("a", "", time.Second, []Sample{{Sent: at(1), Error: "forbidden", IsSkipped: true}})},
+			"",
 			Inconclusive,
 		},
 		"unresolved outage after the drill":         {reportsWith(open(370, 390)), "", Failed},

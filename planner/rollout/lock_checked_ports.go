@@ -203,7 +203,8 @@ func (l lockCheckedCertificates) Issue(ctx context.Context, cluster string, gene
 }
 
 func (l lockCheckedCertificates) PresentsCertificate(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool,
-	error) {
+	error,
+) {
 	return l.ports.Certificates.PresentsCertificate(ctx, id, state)
 }
 

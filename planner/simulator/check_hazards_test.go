@@ -240,8 +240,10 @@ func hazardsByCheck() map[string]hazard {
 		}},
 		"membership-change": {introduce: func(s hazardScene) {
 			s.editState(func(state *regions.ClusterState) {
-				state.Stored.MembershipChanges = []regions.MembershipChange{{Replica: replicaIn(state.Cluster, 0),
-					Kind: regions.MemberJoining}}
+				state.Stored.MembershipChanges = []regions.MembershipChange{{
+					Replica: replicaIn(state.Cluster, 0),
+					Kind:    regions.MemberJoining,
+				}}
 			})
 		}},
 		"dropped-clusters": {introduce: recordUnknownCluster},
@@ -562,8 +564,10 @@ func hazardsByCheck() map[string]hazard {
 			introduce: func(s hazardScene) {
 				s.editInput(func(in *planner.Input) {
 					in.Reports = lists.Map([]string{"east", "west"}, func(cluster string) regions.ReplicaReport {
-						return regions.ReplicaReport{Replica: replicaIn(cluster, 0), HasQuorumRead: true, HasLeader: true,
-							DatabaseID: cluster}
+						return regions.ReplicaReport{
+							Replica: replicaIn(cluster, 0), HasQuorumRead: true, HasLeader: true,
+							DatabaseID: cluster,
+						}
 					})
 				})
 			},

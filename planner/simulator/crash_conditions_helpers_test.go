@@ -174,7 +174,8 @@ type recordingCertificatesPort struct {
 }
 
 func (c recordingCertificatesPort) PresentsCertificate(ctx context.Context, id regions.ReplicaID, state regions.CertificatesState) (bool,
-	error) {
+	error,
+) {
 	shown, err := c.CertificateIssuer.PresentsCertificate(ctx, id, state)
 	if shown && err == nil {
 		c.f.mutateLocked(func() {

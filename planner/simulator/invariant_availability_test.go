@@ -36,8 +36,10 @@ func (f *testSimulator) writeUnchecked(step planner.Step, write func(context.Con
 // stopClusterUnchecked scales a cluster to zero, as a step for which the planner has predicted an outage.
 func (f *testSimulator) stopClusterUnchecked(cluster string, isAccepted bool) (violations int) {
 	f.t.Helper()
-	step := planner.Step{ID: "leave", Kind: planner.KindEvacuate, Cluster: cluster,
-		FaultTolerance: &regions.FaultTolerance{QuorumMargin: -1}}
+	step := planner.Step{
+		ID: "leave", Kind: planner.KindEvacuate, Cluster: cluster,
+		FaultTolerance: &regions.FaultTolerance{QuorumMargin: -1},
+	}
 	step.Payload.AcceptsOutage = isAccepted
 	return f.writeUnchecked(step, func(ctx context.Context, r *simulatedRun) error {
 		s := f.clusters[cluster].statefulSets["bank"]

@@ -167,8 +167,10 @@ func TestSwitchoverRefusals(t *testing.T) {
 		"partitioned":  {edit(func(d *fakeEtcd) { d.partitioned = map[regions.ReplicaID]bool{north: true} }), "target-unhealthy"},
 		"not ready":    {func(f *testSimulator) { f.hangReplicas(north.String()) }, "target-unhealthy"},
 		"paused":       {func(f *testSimulator) { f.mutateLocked(f.pauseDeployment) }, "paused"},
-		"failed query": {func(f *testSimulator) { f.failCommands(w.loadProfile(f.t).Hooks.LeadershipTransfer.Query.Hook) },
-			"leader-unknown"},
+		"failed query": {
+			func(f *testSimulator) { f.failCommands(w.loadProfile(f.t).Hooks.LeadershipTransfer.Query.Hook) },
+			"leader-unknown",
+		},
 		"failed health check": {func(f *testSimulator) {
 			f.failCommands(profiles.Hook{Argv: w.loadProfile(f.t).Hooks.HealthCheck.Tables[0].Argv})
 		}, "target-unhealthy"},

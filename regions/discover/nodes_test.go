@@ -38,8 +38,10 @@ func TestUnsupportedKubernetesIsReported(t *testing.T) {
 		profile, version string
 		isTooOld         bool
 	}{
-		{"etcd", "v1.29.9-eks-1", true}, {"etcd", "v1.30.0", false},
-		{"cockroachdb", "v1.29.0", false}, {"cockroachdb", "v1.28.15+k3s1", true},
+		{"etcd", "v1.29.9-eks-1", true},
+		{"etcd", "v1.30.0", false},
+		{"cockroachdb", "v1.29.0", false},
+		{"cockroachdb", "v1.28.15+k3s1", true},
 	} {
 		p := Propose(newTestChoices(func(c *Choices) { c.Profile = test.profile }),
 			[]Facts{newClusterFacts("a", "r1", func(f *Facts) { f.Version = test.version })}, nil)

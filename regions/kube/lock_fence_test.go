@@ -12,8 +12,10 @@ import (
 func TestLeaseTermSurvivesRenewalAndRelease(t *testing.T) {
 	t.Parallel()
 	c, namespace := newSandboxNamespace(t)
-	term := regions.Term{Epoch: 7, Quorum: regions.LockQuorum{Epoch: 6, Version: 2, Voters: []string{"a", "b"},
-		PreviousVoters: []string{"a"}}}
+	term := regions.Term{Epoch: 7, Quorum: regions.LockQuorum{
+		Epoch: 6, Version: 2, Voters: []string{"a", "b"},
+		PreviousVoters: []string{"a"},
+	}}
 	request := LeaseRequest{Holder: "mine", Duration: time.Minute}
 	if _, err := c.AcquireLease(t.Context(), namespace, "lock", request, time.Now); err != nil {
 		t.Fatal(err)

@@ -23,8 +23,10 @@ func TestStateRoundTripsRebuiltClusters(t *testing.T) {
 	record, err := r.decodeState(&corev1.ConfigMap{Data: written})
 	assert.NilError(t, err)
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	assert.DeepEqual(t, record.Rebuilt, map[string]regions.ClusterRebuild{"use1": {UID: "new", PreviousUIDs: []string{"old"}, By: "run",
-		At: at}})
+	assert.DeepEqual(t, record.Rebuilt, map[string]regions.ClusterRebuild{"use1": {
+		UID: "new", PreviousUIDs: []string{"old"}, By: "run",
+		At: at,
+	}})
 	assert.DeepEqual(t, record.Returning, map[string]int{"bank": 3})
 	same, err := encodeState(record, written)
 	assert.NilError(t, err)

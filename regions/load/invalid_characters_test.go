@@ -95,8 +95,10 @@ func TestLegalInvisibleCharacters(t *testing.T) {
 }
 
 func TestOtherEncodingsAreRejected(t *testing.T) {
-	for _, e := range []encoding.Encoding{unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
-		utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)} {
+	for _, e := range []encoding.Encoding{
+		unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+		utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
+	} {
 		data, err := e.NewEncoder().Bytes(mustReadFile(t, "../testdata/good/smallest.yaml"))
 		assert.NilError(t, err)
 		got, problems := Parse(data, "")

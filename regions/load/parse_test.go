@@ -40,12 +40,21 @@ func TestValidTopologies(t *testing.T) {
 			codeSurvivalGoalDefaulted,
 			codeSurvivalGoalDefaulted,
 		}},
-		{"in-cluster.yaml", regions.Survive{regions.FailureNone, 3, regions.FailureNone, regions.ModelRanges},
-			[]string{codeSurvivalGoalDefaulted, codeOnlyTwoRegions}},
-		{"generic.yaml", regions.Survive{regions.FailureNone, 0, regions.FailureNone, regions.ModelNone},
-			[]string{codeNoSurvivalGoal, codeOnlyTwoRegions}},
-		{"pools.yaml", regions.Survive{regions.FailureZone, 7, regions.FailureNode, regions.ModelQuorumGroup},
-			[]string{codeSurvivalGoalDefaulted, codePoolsShareQuorum}},
+		{
+			"in-cluster.yaml",
+			regions.Survive{regions.FailureNone, 3, regions.FailureNone, regions.ModelRanges},
+			[]string{codeSurvivalGoalDefaulted, codeOnlyTwoRegions},
+		},
+		{
+			"generic.yaml",
+			regions.Survive{regions.FailureNone, 0, regions.FailureNone, regions.ModelNone},
+			[]string{codeNoSurvivalGoal, codeOnlyTwoRegions},
+		},
+		{
+			"pools.yaml",
+			regions.Survive{regions.FailureZone, 7, regions.FailureNode, regions.ModelQuorumGroup},
+			[]string{codeSurvivalGoalDefaulted, codePoolsShareQuorum},
+		},
 		{"one-each.yaml", regions.Survive{regions.FailureRegion, 3, regions.FailureNone, regions.ModelQuorumGroup}, nil},
 	}
 	for _, tt := range tests {

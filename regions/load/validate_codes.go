@@ -177,8 +177,10 @@ const CodeNoDNSServer = "no-authority"
 
 func adviceCodeDocs() []CodeDoc {
 	return []CodeDoc{
-		{CodeNoDNSServer, regions.SeverityWarning,
-			"no [DNS server](../guides/dns.md) is configured, so plans are refused except in a sandbox"},
+		{
+			CodeNoDNSServer, regions.SeverityWarning,
+			"no [DNS server](../guides/dns.md) is configured, so plans are refused except in a sandbox",
+		},
 	}
 }
 
@@ -210,16 +212,24 @@ func profileCodeDocs() []CodeDoc {
 		{codeNotForProfile, regions.SeverityError, "a field is not supported by the selected profile"},
 		{codeMissingProfile, regions.SeverityError, "spec.profile is missing"},
 		{codeUnknownProfile, regions.SeverityError, "spec.profile is neither a built-in profile nor a directory with a profile.yaml"},
-		{codeInvalidProfile, regions.SeverityError,
-			"the directory in spec.profile is absolute, remote, unreadable or outside the git work tree"},
-		{codeInvalidProfileValue, regions.SeverityError,
-			"a key of a profile.yaml is missing, has an invalid value, or requires another key"},
-		{profiles.CodeCommandFault, regions.SeverityWarning,
-			"a command of a profile.yaml cannot work as written, such as a pipe without a shell"},
+		{
+			codeInvalidProfile, regions.SeverityError,
+			"the directory in spec.profile is absolute, remote, unreadable or outside the git work tree",
+		},
+		{
+			codeInvalidProfileValue, regions.SeverityError,
+			"a key of a profile.yaml is missing, has an invalid value, or requires another key",
+		},
+		{
+			profiles.CodeCommandFault, regions.SeverityWarning,
+			"a command of a profile.yaml cannot work as written, such as a pipe without a shell",
+		},
 		{profiles.CodeColumnFault, regions.SeverityWarning, "a profile.yaml names a column that the command's output cannot have"},
-		{codeMissingBase, regions.SeverityError,
+		{
+			codeMissingBase, regions.SeverityError,
 			"the directory in spec.base does not exist, or spec.base is missing. Profile \"generic\" " +
-				"requires spec.base"},
+				"requires spec.base",
+		},
 		{codeInvalidBase, regions.SeverityError, "spec.base is not a relative path to a local directory"},
 		{CodeOverlay, regions.SeverityError, "a kustomize overlay cannot be rendered or built from the profile or from spec.base"},
 		{
@@ -227,23 +237,31 @@ func profileCodeDocs() []CodeDoc {
 			"an entry in \"components\" is listed twice, or is not a kustomize component under the " +
 				"topology file's directory",
 		},
-		{codeInvalidPatch, regions.SeverityError,
+		{
+			codeInvalidPatch, regions.SeverityError,
 			"an entry in \"patches\" is not a valid kustomize patch, points to a missing file, or changes " +
-				"nothing"},
-		{CodeNoDataVolume, regions.SeverityWarning,
+				"nothing",
+		},
+		{
+			CodeNoDataVolume, regions.SeverityWarning,
 			"a StatefulSet in your own manifests has no persistent volume, so a replica loses its data " +
-				"when its pod is recreated"},
-		{CodeSharedNodes, regions.SeverityWarning,
+				"when its pod is recreated",
+		},
+		{
+			CodeSharedNodes, regions.SeverityWarning,
 			"several replicas of a StatefulSet in your own manifests can be scheduled on the same node " +
-				"and fail together"},
+				"and fail together",
+		},
 		{codeTLSRequired, regions.SeverityError, "tls.mode is missing. It is required when you use your own manifests (spec.base) with a " +
 			"database profile"},
 		{CodeDocumentsIgnored, regions.SeverityWarning, "a component or patch file is in UTF-16, so only its first YAML document is read"},
 		{regions.CodeTrustedNotCA, regions.SeverityWarning, "a certificate in tls.alsoTrust is not a CA certificate"},
 		{regions.CodeTrustedExpired, regions.SeverityWarning, "a certificate in tls.alsoTrust has expired"},
 		{regions.CodeTrustedNotYetValid, regions.SeverityWarning, "a certificate in tls.alsoTrust is not valid yet"},
-		{codeInvalidPeer, regions.SeverityError,
+		{
+			codeInvalidPeer, regions.SeverityError,
 			"a networkPolicy entry is invalid. It must either select pods (by namespace or labels) or " +
-				"specify a CIDR range"},
+				"specify a CIDR range",
+		},
 	}
 }

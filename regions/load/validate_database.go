@@ -45,18 +45,24 @@ const (
 func databaseCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{CodeUnsupportedLayout, regions.SeverityError, "the profile requires another number of regions, or of replicas in a region"},
-		{codeRegionMove, regions.SeverityWarning,
-			"there is one region more than the profile's layout, which is allowed only during a move"},
-		{CodeMemberNameTooLong, regions.SeverityWarning,
-			"a member's name, which consists of its pod and cluster, is too long for the database"},
+		{
+			codeRegionMove, regions.SeverityWarning,
+			"there is one region more than the profile's layout, which is allowed only during a move",
+		},
+		{
+			CodeMemberNameTooLong, regions.SeverityWarning,
+			"a member's name, which consists of its pod and cluster, is too long for the database",
+		},
 		{CodeMountInDataDirectory, regions.SeverityWarning, "a volume is mounted at or below a directory that the database manages"},
 		{codeInvalidRevision, regions.SeverityError, "the profile has no such revision"},
 		{codeInvalidStandbys, regions.SeverityError, "the profile does not allow so many synchronous standbys"},
 		{codeInvalidParameter, regions.SeverityError, "a database parameter is malformed or too long, or the profile refuses it"},
 		{codeDoubtfulValue, regions.SeverityWarning, "a parameter, name, authentication rule, repository or image is probably a mistake"},
 		{codeInvalidAuthentication, regions.SeverityError, "a client authentication rule is malformed, or the profile refuses it"},
-		{codeInvalidAccount, regions.SeverityError,
-			"a database or role is malformed or repeated, has a reserved name, or would be a superuser"},
+		{
+			codeInvalidAccount, regions.SeverityError,
+			"a database or role is malformed or repeated, has a reserved name, or would be a superuser",
+		},
 		{CodePasswordSecret, regions.SeverityWarning, "the manifests have a role's passwordSecret, but it cannot supply the password"},
 		{CodeKubernetesTooOld, regions.SeverityWarning, "a pod needs a newer Kubernetes than spec.minKubernetesVersion"},
 		{codeInvalidArchive, regions.SeverityError, "spec.archive is incomplete, or the profile refuses one of its options"},

@@ -24,9 +24,11 @@ func identityCodeDocs() []CodeDoc {
 	return []CodeDoc{
 		{codeIdentityRequired, regions.SeverityError, "the profile or a field requires `identity: enabled`"},
 		{codeMissingReplicaIDBase, regions.SeverityError, "identity is enabled, but a cluster or pool has no replica ID base"},
-		{codeInvalidReplicaID, regions.SeverityError,
+		{
+			codeInvalidReplicaID, regions.SeverityError,
 			"a replica ID is outside the profile's range, or cannot be expressed as the variable " +
-				"QUORATE_REPLICA_ID"},
+				"QUORATE_REPLICA_ID",
+		},
 		{codeOverlappingReplicaIDs, regions.SeverityError, "two replicas would have the same ID"},
 		{codeInvalidPeerList, regions.SeverityError, "peerList has an invalid entry, separator or pool, or the list is too long"},
 	}

@@ -21,11 +21,15 @@ const (
 
 func connectivityCodeDocs() []CodeDoc {
 	return []CodeDoc{
-		{CodeLoadBalancerAnnotation, regions.SeverityWarning,
-			"an annotation keeps the replicas' load balancers from being created or reached"},
+		{
+			CodeLoadBalancerAnnotation, regions.SeverityWarning,
+			"an annotation keeps the replicas' load balancers from being created or reached",
+		},
 		{codeSourceRangesExclude, regions.SeverityWarning, "loadBalancer.sourceRanges overlaps none of a cluster's podCIDRs and nodeCIDRs"},
-		{codeIPFamilyMismatch, regions.SeverityWarning,
-			"two clusters have no IP family in common, or dnsServers has a family that the pods lack"},
+		{
+			codeIPFamilyMismatch, regions.SeverityWarning,
+			"two clusters have no IP family in common, or dnsServers has a family that the pods lack",
+		},
 	}
 }
 

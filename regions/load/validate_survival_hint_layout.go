@@ -30,8 +30,10 @@ func regionTolerantReplicaCounts(model regions.Model, systemVoters, present int)
 			sizes := make([]int, count)
 			for i := range total {
 				region := strconv.Itoa(i % count)
-				layout.Members = append(layout.Members, regions.Member{ID: regions.ReplicaID{Cluster: region, Ordinal: i / count},
-					Region: region})
+				layout.Members = append(layout.Members, regions.Member{
+					ID:     regions.ReplicaID{Cluster: region, Ordinal: i / count},
+					Region: region,
+				})
 				sizes[i%count]++
 			}
 			if goal.meetsGoals(layout, 1) {

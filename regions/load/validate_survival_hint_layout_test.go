@@ -47,8 +47,11 @@ func TestHintNamesRegionTolerantLayout(t *testing.T) {
 		want   string
 	}{
 		{regions.ModelRanges, "", threeByThreeShape(), "use 5 regions with exactly 1 replica each"},
-		{regions.ModelRanges, ", voters: 7", layoutShape{{5}, {5}, {5}},
-			"use 5 regions with exactly 1 replica each, and set survive.voters: 5"},
+		{
+			regions.ModelRanges, ", voters: 7",
+			layoutShape{{5}, {5}, {5}},
+			"use 5 regions with exactly 1 replica each, and set survive.voters: 5",
+		},
 		{regions.ModelQuorumGroup, "", layoutShape{{11}}, "use 9 replicas in 3 regions (3+3+3)"},
 		{regions.ModelQuorumGroup, ", voters: 11", layoutShape{{11}}, "use 9 replicas in 3 regions (3+3+3), and set survive.voters: 9"},
 	} {

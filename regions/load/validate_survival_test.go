@@ -51,10 +51,17 @@ func TestSystemRangesWarnWithoutChangingTheGoal(t *testing.T) {
 		want           regions.Survive
 		paths          []string
 	}{
-		{"{voters: 3}", "", uneven, regions.Survive{regions.FailureRegion, 3, regions.FailureNone, regions.ModelRanges},
-			[]string{"spec.survive.failure"}},
-		{"{}", "", layoutShape{{3, 1, 1}}, regions.Survive{regions.FailureZone, 3, regions.FailureNone, regions.ModelRanges},
-			[]string{"spec.survive.failure"}},
+		{
+			"{voters: 3}", "", uneven,
+			regions.Survive{regions.FailureRegion, 3, regions.FailureNone, regions.ModelRanges},
+			[]string{"spec.survive.failure"},
+		},
+		{
+			"{}", "",
+			layoutShape{{3, 1, 1}},
+			regions.Survive{regions.FailureZone, 3, regions.FailureNone, regions.ModelRanges},
+			[]string{"spec.survive.failure"},
+		},
 		{
 			"{voters: 9}", "", threeByThreeShape(),
 			regions.Survive{regions.FailureRegion, 9, regions.FailureRegion, regions.ModelRanges},
@@ -65,8 +72,12 @@ func TestSystemRangesWarnWithoutChangingTheGoal(t *testing.T) {
 			regions.Survive{regions.FailureRegion, 9, regions.FailureNone, regions.ModelRanges},
 			[]string{"spec.rollout.maxUnavailable"},
 		},
-		{"{voters: 3}", "", layoutShape{{1}, {1}, {1}}, regions.Survive{regions.FailureRegion, 3, regions.FailureNone, regions.ModelRanges},
-			nil},
+		{
+			"{voters: 3}", "",
+			layoutShape{{1}, {1}, {1}},
+			regions.Survive{regions.FailureRegion, 3, regions.FailureNone, regions.ModelRanges},
+			nil,
+		},
 		{"{}", "", threeByThreeShape(), regions.Survive{regions.FailureRegion, 5, regions.FailureZone, regions.ModelRanges}, nil},
 	} {
 		topology, problems := Parse([]byte(cockroachTopologyYAML(tt.survive+tt.extra, tt.layout)), "")

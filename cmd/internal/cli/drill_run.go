@@ -299,7 +299,8 @@ func buildDrillProbes(w *session.Clusters, loss simulator.Failure, o drillOption
 // predictOutcome simulates the failure, and prints and returns the expected outcome. DNS and API faults are not simulated, because the
 // replicas keep running and can still reach each other.
 func (a drillCmd) predictOutcome(ctx context.Context, w *session.Clusters, fault planner.Fault, loss simulator.Failure,
-	o drillOptions) string {
+	o drillOptions,
+) string {
 	if fault == planner.FaultDNS || fault == planner.FaultAPI {
 		const expected = "The replicas keep running, and clients are unaffected as long as no replica restarts."
 		fmt.Fprintln(a.err, "Expected: "+expected)

@@ -51,7 +51,8 @@ func (a rehearseCmd) rehearseFailures(ctx context.Context, s rehearsalScenario, 
 
 // rehearseOneFailure simulates one failure and prints its events.
 func (a rehearseCmd) rehearseOneFailure(ctx context.Context, s rehearsalScenario, trial simulator.FailureScenario,
-	o rehearseOptions) error {
+	o rehearseOptions,
+) error {
 	sim, in, plan, err := s.newSimulation(ctx)
 	if err != nil {
 		return err

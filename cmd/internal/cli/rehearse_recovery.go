@@ -82,7 +82,8 @@ func (a rehearseCmd) startFromDisaster(ctx context.Context, s *rehearsalScenario
 
 // planAfterDisaster makes the lost clusters unreachable, and plans the command.
 func (r recoveryScenario) planAfterDisaster(ctx context.Context, sim *simulator.Simulator, in planner.Input) (planner.Input,
-	*planner.Plan) {
+	*planner.Plan,
+) {
 	simulator.LoseClusters(ctx, sim, r.request.Lost)
 	in, plan := simulator.PlanRecovery(ctx, sim, in, r.file, r.request)
 	if plan.Recovery.ReplacesData && len(plan.Refusals) == 0 {

@@ -24,9 +24,7 @@ type Client struct {
 	allowUnreachable bool
 }
 
-var (
-	_ rollout.DNSServers = Client{}
-)
+var _ rollout.DNSServers = Client{}
 
 // lookupTimeout limits the lookup of one name on all external servers.
 const lookupTimeout = 2 * time.Second

@@ -18,8 +18,10 @@ func TestLeaderExecTargetSelectsTheLeader(t *testing.T) {
 	for _, leader := range []string{"outdated", "none"} {
 		g := newGuardedClusters(t)
 		g.Profile.Hooks.LeadershipTransfer = &profiles.LeadershipTransfer{
-			Query: profiles.LeaderQuery{Hook: profiles.Hook{Argv: []string{"role"}, Timeout: "5s"},
-				IsLeader: profiles.RowCondition{"leads": "true"}},
+			Query: profiles.LeaderQuery{
+				Hook:     profiles.Hook{Argv: []string{"role"}, Timeout: "5s"},
+				IsLeader: profiles.RowCondition{"leads": "true"},
+			},
 		}
 		g.InterceptExec = func(_ context.Context, id regions.ReplicaID, _ []string, _ func() (rollout.ExecResult, error),
 		) (rollout.ExecResult, error) {

@@ -47,8 +47,10 @@ func RefusalError(r planner.Refusal) error {
 
 // Ownership returns the clusters' votes on the owner.
 func (w *Clusters) Ownership(observed []planner.Observation) ownership.Clusters {
-	return ownership.Clusters{Topology: w.Topology, ExcludedRegions: w.PartialInput.ExcludedRegions,
-		States: planner.ReachableStates(observed)}
+	return ownership.Clusters{
+		Topology: w.Topology, ExcludedRegions: w.PartialInput.ExcludedRegions,
+		States: planner.ReachableStates(observed),
+	}
 }
 
 // CheckOwner refuses a deployment that does not belong to Session.Owner, if that is set. A run repeats the check under the lock.

@@ -80,7 +80,7 @@ func selectEntry(ctx context.Context, archive candidate, p profiles.Profile, lim
 // possibleSnapshots also returns the entries that could be a snapshot in a format that quorate cannot read: binary ones, and others that
 // are named like a snapshot, such as an empty new.db or an encrypted new.db.asc beside old.db.
 func possibleSnapshots(entries []candidate, dataFile string) []candidate {
-	const minSize = 256 // excludes checksum files
+	const minSize = 256                         // excludes checksum files
 	dataDir, _, _ := strings.Cut(dataFile, "/") // its other files, such as the write-ahead log, belong to the database file
 	return lists.Filter(entries, func(c candidate) bool {
 		name := path.Base(c.Entry)

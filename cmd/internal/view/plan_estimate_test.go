@@ -75,8 +75,10 @@ func TestStepFaultToleranceText(t *testing.T) {
 func TestPlanFitsTheTerminal(t *testing.T) {
 	p := samplePlan()
 	p.Steps = append([]planner.Step{
-		{ID: "gate", Kind: planner.KindHealthCheck, Summary: "Check database health in all clusters",
-			FaultTolerance: p.Steps[1].FaultTolerance},
+		{
+			ID: "gate", Kind: planner.KindHealthCheck, Summary: "Check database health in all clusters",
+			FaultTolerance: p.Steps[1].FaultTolerance,
+		},
 	}, p.Steps...)
 	p.Settings = []planner.SettingChange{
 		{Name: "server.shutdown.drain_wait", Before: "0s", After: "10s", Unless: true},

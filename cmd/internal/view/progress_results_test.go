@@ -32,8 +32,10 @@ func TestPlanAndRunSummariesListChanges(t *testing.T) {
 		return d.OfflinePlanInputWith(planner.Input{AllowRemoval: []string{"e1"}})
 	}
 	in := edited("", "")
-	simulator := simulator.New(in.Topology, simulator.Assumptions{Start: time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC),
-		Restart: 30 * time.Second})
+	simulator := simulator.New(in.Topology, simulator.Assumptions{
+		Start:   time.Date(2026, 3, 2, 10, 0, 0, 0, time.UTC),
+		Restart: 30 * time.Second,
+	})
 	var out strings.Builder
 	run := func(name string, rollback bool, plan *planner.Plan) string {
 		var shown, narration strings.Builder

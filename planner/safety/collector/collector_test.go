@@ -44,8 +44,10 @@ func TestEveryOutcomeOfAQueryHasItsOwnStatus(t *testing.T) {
 	}{
 		"answered":  {kind: evidence.Replication, out: members, want: evidence.Known},
 		"timed out": {kind: evidence.Replication, err: context.DeadlineExceeded, want: evidence.Failed},
-		"non-zero exit code": {kind: evidence.Replication, out: dboutput.Output{Stdout: members.Stdout, ExitCode: 1},
-			want: evidence.Failed},
+		"non-zero exit code": {
+			kind: evidence.Replication, out: dboutput.Output{Stdout: members.Stdout, ExitCode: 1},
+			want: evidence.Failed,
+		},
 		"empty output": {kind: evidence.Replication, want: evidence.Failed},
 		"no ready pod": {kind: evidence.Replication, out: members, want: evidence.Failed, edit: func(in *planner.Input) {
 			in.Observed[0].State.Pods[0].Ready = false
