@@ -17,7 +17,7 @@ const (
 	effectStartsPods                               // creates a pod that runs the database
 	effectChangesTemplate                          // moves a replica to another pod template
 	effectRemovesMember                            // removes a member, or commits the run to that
-	effectGivesUpVolume                            // deletes a volume, or takes it from its replica
+	effectReleasesVolume                           // deletes a volume, or takes it from its replica
 	effectIrreversible                             // cannot be undone
 	effectFinalizes                                // raises the data version
 	effectAppliesTopology                          // applies an overlay
@@ -49,7 +49,7 @@ func effectsOf(s Step, t Traits) effects {
 		{effectStartsPods, t.Replicas == EffectRestarts || t.Replicas == EffectAdds},
 		{effectChangesTemplate, t.Renews && t.Replicas == EffectRestarts},
 		{effectRemovesMember, removesMember(s) || t.PreparesRemoval || s.StopsOnPause()},
-		{effectGivesUpVolume, t.KeepsDisks || t.Destroys || t.MovesVolumes},
+		{effectReleasesVolume, t.RetainsVolumes || t.Destroys || t.MovesVolumes},
 		{effectIrreversible, t.Final != ""},
 		{effectFinalizes, t.HistoryChange == regions.ChangeFinalized},
 		{effectAppliesTopology, t.Overlay},
@@ -57,12 +57,12 @@ func effectsOf(s Step, t Traits) effects {
 		{effectRecreatesStatefulSet, t.Orphans},
 		{effectRemovesPartition, p.OutOfOrder},
 		{effectDeletesObjects, t.DeletesObjects},
-		{effectReleasesPartition, p.Release || p.TakeBack},
+		{effectReleasesPartition, p.Release || p.Undo},
 		{effectNeedsBackup, t.Backup},
 		{effectBeginsRecovery, p.Phase == regions.RestoreSwitching},
 		{effectMovesLeader, t.MovesLeader},
 		{effectCleansUp, p.isCleanUp()},
-		{effectAwaitsReplicas, t.IsHealthCheck || t.LeavesReady && !t.RestoresReplicas},
+		{effectAwaitsReplicas, t.awaitsReplicas()},
 		{effectImports, p.Import != nil && !p.Import.Continues},
 	} {
 		if e.has {
@@ -127,3 +127,5 @@ func (ps *planState) repairsDownReplicas(s Step) bool {
 		return p == nil || id.Ordinal >= p.members || p.isReady(id.Ordinal)
 	})
 }
+
+func (t Traits) awaitsReplicas() bool { return t.IsHealthCheck || t.LeavesReady && !t.RestoresReplicas }

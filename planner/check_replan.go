@@ -85,7 +85,7 @@ func (p *Plan) describeDeferrals(fresh *Plan) (out []string) {
 
 // needsApproval reports whether the step may run only if the approved plan showed it.
 func (s Step) needsApproval() bool {
-	return s.effects()&(effectTakesDown|effectRemovesMember|effectGivesUpVolume|effectIrreversible) != 0
+	return s.effects()&(effectTakesDown|effectRemovesMember|effectReleasesVolume|effectIrreversible) != 0
 }
 
 // describeOtherSteps ignores steps that another run has completed, which the engine skips.

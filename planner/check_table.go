@@ -61,7 +61,7 @@ const (
 
 // safetyChecks returns the table, in the order of evaluation. docs/reference/safety-checks.md describes every row.
 func safetyChecks() []safetyCheck {
-	const changesDatabase = effectTakesDown | effectRemovesMember | effectGivesUpVolume | effectIrreversible | effectMovesLeader
+	const changesDatabase = effectTakesDown | effectRemovesMember | effectReleasesVolume | effectIrreversible | effectMovesLeader
 	destroy := exemption{isDestroy, "the user has confirmed by name that the whole database stops"}
 	recovery := exemption{isRecovery, "a restore or recovery stops all replicas, and must work without a quorum"}
 	cleanUp := exemption{isCleanUp, "a tombstoned cluster is no longer part of the database"}
@@ -175,7 +175,7 @@ func safetyChecks() []safetyCheck {
 		},
 		{
 			// A repair skips `quorum` and `health`, but not this check.
-			name: checkNeededReplica, effects: effectTakesDown | effectGivesUpVolume | effectRemovesMember, beforeStep: true,
+			name: checkNeededReplica, effects: effectTakesDown | effectReleasesVolume | effectRemovesMember, beforeStep: true,
 			evidence: neededReplicaEvidence, evaluate: refuseNeededReplicas, waitsOn: []string{checkNeededReplica},
 			exemptions: []exemption{
 				destroy, recovery, cleanUp, removed,
@@ -184,7 +184,7 @@ func safetyChecks() []safetyCheck {
 			},
 		},
 		{
-			name: checkLastCopy, effects: effectGivesUpVolume | effectRemovesMember, beforeStep: true, evidence: lastCopyEvidence,
+			name: checkLastCopy, effects: effectReleasesVolume | effectRemovesMember, beforeStep: true, evidence: lastCopyEvidence,
 			evaluate: refuseLastCopies, exemptions: []exemption{
 				destroy, recovery,
 				{isDeclaredLost, "the user has declared the volume lost"},
@@ -218,7 +218,7 @@ func safetyChecks() []safetyCheck {
 			},
 		},
 		{
-			name: "write-dry-runs", effects: effectRemovesMember | effectGivesUpVolume | effectRecreatesStatefulSet | effectDeletesObjects,
+			name: "write-dry-runs", effects: effectRemovesMember | effectReleasesVolume | effectRecreatesStatefulSet | effectDeletesObjects,
 			evidence: writeDryRunEvidence, evaluate: ignoringSteps(refuseFailedPrechecks),
 			exemptions: []exemption{{isRecovery, "the dry runs would deny writes that depend on earlier steps of the restore"}},
 		},

@@ -32,6 +32,15 @@ func accountsStep(why string, isProvisional bool) Step {
 	}
 }
 
+func planAccountsOfNewDatabase(ps *planState, b *planBuilder) {
+	step := accountsStep("for "+ps.describeRoles()+"; the Secrets are the same in all clusters", true)
+	step.Payload.KeepsExisting = ps.restoreSource != nil
+	if ps.restoreSource == nil {
+		checkAccountsOfNewDatabase(ps, b)
+	}
+	b.chainStep(step)
+}
+
 // reconcileAccounts follows the repairs, the certificates and the proxies, because it needs a leader, and its Secrets let clients start.
 func reconcileAccounts(ps *planState, b *planBuilder) {
 	if !ps.hasAccounts() {
@@ -43,12 +52,7 @@ func reconcileAccounts(ps *planState, b *planBuilder) {
 	switch result := ps.Evidence[evidence.Accounts]; {
 	case !ps.appliesDatabaseSettings, ps.IsRollback: // a rollback must not restore a password or an owner
 	case !ps.stage.IsInstalled():
-		step := accountsStep("for "+ps.describeRoles()+"; the Secrets are the same in all clusters", true)
-		step.Payload.KeepsExisting = ps.restoreSource != nil
-		if ps.restoreSource == nil {
-			checkAccountsOfNewDatabase(ps, b)
-		}
-		b.chainStep(step)
+		planAccountsOfNewDatabase(ps, b)
 	case result.Status == evidence.Failed && len(b.plan.Steps) > 0 && len(b.plan.Held) == 0:
 		b.chainStep(accountsStep("they could not be compared yet, so the step only creates what is missing", true))
 	case result.Status == evidence.Failed, result.Status == evidence.Forbidden && len(ps.QueriesSkippedIn) > 0:

@@ -109,7 +109,7 @@ func (e fakeEngine) executeStep(s planner.Step) {
 		record := &k.state.Stored.Database
 		if p.Release {
 			record.Released = append(record.Released, p.Pool)
-		} else if p.TakeBack {
+		} else if p.Undo {
 			record.Released = slices.DeleteFunc(record.Released, func(name string) bool { return name == p.Pool })
 		}
 	case planner.KindRecreatePod:

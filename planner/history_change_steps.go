@@ -66,7 +66,7 @@ func stepMakesScopedChange(s Step, c regions.Change) bool {
 	t := s.Traits()
 	switch c.Kind {
 	case regions.ChangePartitionUnpinned, regions.ChangePartitionPinned:
-		return (s.Payload.Release || s.Payload.TakeBack) && changeLocation(c.Kind, s) == c.Where
+		return (s.Payload.Release || s.Payload.Undo) && changeLocation(c.Kind, s) == c.Where
 	case regions.ChangeEvacuated:
 		return s.Region == c.Where && (t.HistoryChange == c.Kind || t.Replicas == EffectStops)
 	case regions.ChangeRestored:

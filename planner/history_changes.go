@@ -152,7 +152,7 @@ func (c *changeCollector) addStepChange(s Step) {
 	switch {
 	case s.Payload.Release:
 		kind = regions.ChangePartitionUnpinned
-	case s.Payload.TakeBack:
+	case s.Payload.Undo:
 		kind = regions.ChangePartitionPinned
 	case kind == regions.ChangeCertificates && (s.Payload.Trust || certificates.RotationPhase(s.Payload.Generation) != 0):
 		kind = regions.ChangeCARotated

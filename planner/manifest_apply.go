@@ -107,7 +107,7 @@ func pinPartitionsBeforeApply(ps *planState, b *planBuilder, s *targetCluster, b
 		before = b.addStep(Step{
 			ID: s.name + "/hold/" + p.name, Kind: KindPartition, Cluster: s.name, Region: s.region,
 			Summary: fmt.Sprintf("Pin the partition of StatefulSet %s/%s (%d → %d)", s.name, p.name, p.live.Partition, partition),
-			Why:     why, Payload: Payload{Pool: p.name, Partition: &partition, TakeBack: p.isPartitionReleased()},
+			Why:     why, Payload: Payload{Pool: p.name, Partition: &partition, Undo: p.isPartitionReleased()},
 		}, before)
 	}
 	return before

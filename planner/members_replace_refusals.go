@@ -231,7 +231,7 @@ func (r replacement) pvcsToDiscard() []regions.PVCState {
 // markDeclaredLost passes Input.DeclaredLost on to the step that discards the volume.
 func markDeclaredLost(ps *planState, b *planBuilder) {
 	for i, s := range b.plan.Steps {
-		if s.Payload.Replaces && s.Traits().KeepsDisks && s.Payload.Targets[0] == ps.DeclaredLost {
+		if s.Payload.Replaces && s.Traits().RetainsVolumes && s.Payload.Targets[0] == ps.DeclaredLost {
 			b.plan.Steps[i].Payload.DeclaredLost = true
 		}
 	}

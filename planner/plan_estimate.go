@@ -138,7 +138,7 @@ func (p *Plan) estimateStepDuration(s Step, start time.Duration) (duration time.
 		return declared, false
 	}
 	switch {
-	case t.KeepsDisks && s.Payload.Condition == "":
+	case t.RetainsVolumes && s.Payload.Condition == "":
 		return start / 3, true // a pod terminates, and the step does not wait for a new one
 	case t.Replicas != "" && t.Replicas != EffectStops && len(s.Payload.Targets) == 0 && !s.Disruptive():
 		return 0, false // a later step waits for the replicas
@@ -146,7 +146,7 @@ func (p *Plan) estimateStepDuration(s Step, start time.Duration) (duration time.
 		return start / 2, true // becoming ready takes the other half
 	case t.Replicas == EffectChecks && p.Lifecycle().IsNew():
 		return 0, false // all replicas become ready together after the initialisation
-	case s.Disruptive(), t.Replicas == EffectAdds, t.Replicas == EffectStops, t.LeavesReady, t.KeepsDisks:
+	case s.Disruptive(), t.Replicas == EffectAdds, t.Replicas == EffectStops, t.LeavesReady, t.RetainsVolumes:
 		return start, true
 	}
 	return 0, false

@@ -32,7 +32,7 @@ func WritesToPrecheck(in Input, plan *Plan) map[string][]regions.PlannedWrite {
 
 // isDestructive reports whether the step removes a member, discards a volume or deletes a StatefulSet.
 func (t Traits) isDestructive() bool {
-	return t.Counts && t.Replicas == EffectChangesMembership || t.KeepsDisks || t.Orphans || t.Destroys
+	return t.Counts && t.Replicas == EffectChangesMembership || t.RetainsVolumes || t.Orphans || t.Destroys
 }
 
 // plannedWrites returns the writes of a plan in one cluster that admission may deny, other than those of the overlay.
@@ -64,7 +64,7 @@ func (ps *planState) plannedWrites(plan *Plan, s *targetCluster) []regions.Plann
 			scale.Replicas = *payload.Replicas
 			out = append(out, scale)
 		}
-		if t.Replicas == EffectRestarts && (t.KeepsDisks || t.Orphans || payload.DiscardVolume) {
+		if t.Replicas == EffectRestarts && (t.RetainsVolumes || t.Orphans || payload.DiscardVolume) {
 			out = append(out, plannedWrite(regions.WriteDelete, s.objectRef("v1", "Pod", payload.Targets[0].Pod())))
 		}
 		out = append(out, ps.volumeWrites(s, step)...)
@@ -83,7 +83,7 @@ func (ps *planState) volumeWrites(s *targetCluster, step Step) []regions.Planned
 		create.Body = pvc
 		out = append(out, create)
 	}
-	if !step.Traits().KeepsDisks || !step.Payload.Replaces {
+	if !step.Traits().RetainsVolumes || !step.Payload.Replaces {
 		return out
 	}
 	// A pod that cannot be created matters only if data is at stake: otherwise the replica is down either way.
@@ -141,7 +141,7 @@ func replicaPVCs(state regions.ClusterState, id regions.ReplicaID) []regions.PVC
 
 // pvcsRetainedBy returns the PVCs that a step deletes while it retains their PVs.
 func (ps *planState) pvcsRetainedBy(step Step) []regions.PVCState {
-	if !step.Traits().KeepsDisks || step.Payload.KeepPVCNames {
+	if !step.Traits().RetainsVolumes || step.Payload.KeepPVCNames {
 		return nil
 	}
 	id := step.Payload.Targets[0]
@@ -153,7 +153,7 @@ func (ps *planState) pvcsRetainedBy(step Step) []regions.PVCState {
 
 // pvcsCreatedBy returns the PVCs that the StatefulSet controller creates for the replica that a step replaces.
 func (ps *planState) pvcsCreatedBy(step Step) []map[string]any {
-	if !step.Traits().KeepsDisks || !step.Payload.Replaces {
+	if !step.Traits().RetainsVolumes || !step.Payload.Replaces {
 		return nil
 	}
 	r := replacementOf(ps, step.Payload.Targets[0])

@@ -164,7 +164,7 @@ func (p *Plan) ModifiesRetainedVolumes(state regions.ClusterState) (pvcs, volume
 		if s.Payload.isCleanUp() && s.Cluster == state.Cluster && len(state.PVCs) > 0 {
 			return true, true
 		}
-		if !s.Traits().KeepsDisks || s.Cluster != state.Cluster || s.Payload.KeepPVCNames {
+		if !s.Traits().RetainsVolumes || s.Cluster != state.Cluster || s.Payload.KeepPVCNames {
 			continue
 		}
 		released := regions.VolumesToRetain(state, s.Payload.Targets[0], time.Time{})

@@ -345,7 +345,7 @@ func (op *restoreOperation) addReadySteps(b *planBuilder) {
 			b.chainStep(Step{
 				ID: p.cluster.name + "/rest/" + p.name, Kind: KindPartition, Cluster: p.cluster.name, Region: p.cluster.region,
 				Summary: fmt.Sprintf("Pin the partition of StatefulSet %s/%s at %d", p.cluster.name, p.name, want),
-				Payload: Payload{Pool: p.name, Partition: &want, Condition: ConditionRolledOut, TakeBack: p.isPartitionReleased()},
+				Payload: Payload{Pool: p.name, Partition: &want, Condition: ConditionRolledOut, Undo: p.isPartitionReleased()},
 			})
 		}
 	}

@@ -68,8 +68,8 @@ type Payload struct {
 	// clusters outside the topology are always removed. For HookSecret and HookScripts, they are the clusters that get the object.
 	Peers []string `json:"peers,omitempty"`
 	// Release releases the partition, and TakeBack pins it again (partition).
-	Release  bool `json:"release,omitempty"`
-	TakeBack bool `json:"takeBack,omitempty"`
+	Release bool `json:"release,omitempty"`
+	Undo    bool `json:"takeBack,omitempty"`
 	// DiscardVolume is set if the step is part of --discard-volume (replace, wait, probe).
 	DiscardVolume bool `json:"loseDisk,omitempty"`
 	// Bootstraps enables bootstrap instead of disabling it. Reported disables it only once all initial members have started (list).

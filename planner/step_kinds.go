@@ -153,7 +153,7 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		Undo: undoPartitionRelease,
 	},
 	{
-		Kind: KindPartition, matches: func(p Payload) bool { return p.TakeBack }, requirements: []payloadRequirement{
+		Kind: KindPartition, matches: func(p Payload) bool { return p.Undo }, requirements: []payloadRequirement{
 			requirePool,
 			requirePartition,
 		}, Renews: true,
@@ -348,7 +348,7 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{
 		Kind: KindScaleDown, requirements: []payloadRequirement{requirePool, requireReplicas, requireOneTarget}, Replicas: EffectStops,
-		Removes: true, KeepsDisks: true,
+		Removes: true, RetainsVolumes: true,
 	},
 	{
 		Kind: KindMarkForReplacement, requirements: []payloadRequirement{requireOneTarget}, KeepsTemplate: true, Named: true,
@@ -357,7 +357,7 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{
 		Kind: KindReplaceVolume, requirements: []payloadRequirement{requirePool, requireOneTarget}, Replicas: EffectRestarts,
-		KeepsTemplate: true, Named: true, KeepsDisks: true,
+		KeepsTemplate: true, Named: true, RetainsVolumes: true,
 		HistoryChange: regions.ChangeReplaced,
 	},
 	{

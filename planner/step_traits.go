@@ -76,8 +76,8 @@ type Traits struct {
 	Destroys bool
 	// DeletesObjects is set if the step deletes the objects in its payload.
 	DeletesObjects bool
-	// KeepsDisks is set if the step moves PVs to retained PVCs, unless Payload.KeepPVCNames is set.
-	KeepsDisks bool
+	// RetainsVolumes is set if the step moves PVs to retained PVCs, unless Payload.KeepPVCNames is set.
+	RetainsVolumes bool
 	// MovesVolumes is set if the step exchanges the volumes of stopped replicas.
 	MovesVolumes bool
 	// Resizes is set if the step resizes a volume or may recreate a StatefulSet, which needs RBAC mode resize.

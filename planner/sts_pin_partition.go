@@ -36,6 +36,6 @@ func pinPoolPartition(ps *planState, b *planBuilder, p *pool) {
 	b.chainStep(Step{
 		ID: p.cluster.name + "/rest/" + p.name, Kind: KindPartition, Cluster: p.cluster.name, Region: p.cluster.region,
 		Summary: fmt.Sprintf("Pin the partition of StatefulSet %s/%s at %d", p.cluster.name, p.name, replicas), Why: why,
-		Payload: Payload{Pool: p.name, Partition: &replicas, Condition: ConditionRolledOut, TakeBack: p.isPartitionReleased()},
+		Payload: Payload{Pool: p.name, Partition: &replicas, Condition: ConditionRolledOut, Undo: p.isPartitionReleased()},
 	})
 }

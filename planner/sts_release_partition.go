@@ -104,7 +104,7 @@ func repinPartition(_ *planState, b *planBuilder, p *pool) {
 		ID: s.name + "/hold/" + p.name, Kind: KindPartition, Cluster: s.name, Region: s.region,
 		Summary: fmt.Sprintf("Pin the partition of StatefulSet %s/%s again (%d → %d)", s.name, p.name, p.live.Partition, partition),
 		Why:     "prevents pod template changes from restarting pods automatically",
-		Payload: Payload{Pool: p.name, Partition: &partition, TakeBack: true},
+		Payload: Payload{Pool: p.name, Partition: &partition, Undo: true},
 	})
 }
 

@@ -93,7 +93,7 @@ func TestReleasedPartitionIsRepinnedOnChange(t *testing.T) {
 			w := newReleasedPartitionDeployment(t)
 			edit(w)
 			p := w.buildPlan()
-			at := slices.IndexFunc(p.Steps, func(s planner.Step) bool { return s.Cluster == "use1" && s.Payload.TakeBack })
+			at := slices.IndexFunc(p.Steps, func(s planner.Step) bool { return s.Cluster == "use1" && s.Payload.Undo })
 			first := slices.IndexFunc(p.Steps, func(s planner.Step) bool {
 				return s.Kind == planner.KindApply || s.Kind == planner.KindScale
 			})

@@ -99,6 +99,7 @@ func (t *Topology) CanAddCertificatesToBase() bool {
 	return t.Spec.Base != "" && (HasRegionExpansion(t) && spec.Optional || t.HasIdentity() && len(spec.Issued) > 0)
 }
 
+// SupportedTLSModes returns the values of tls.mode that work with the profile and the manifests.
 func (t *Topology) SupportedTLSModes() []string {
 	switch {
 	case t.CanIssueCertificates(), t.CanAddCertificatesToBase():

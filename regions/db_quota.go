@@ -30,4 +30,5 @@ func InitialDataQuota(profile, size string) string {
 	return ""
 }
 
+// DataQuotaPath is the path of that field.
 const DataQuotaPath = "spec.dataQuota"

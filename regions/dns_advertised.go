@@ -21,6 +21,7 @@ func (t *Topology) AdvertisedHost(id ReplicaID) string {
 	return ExpandAdvertisedPattern(t.Spec.Advertised, id.Pod(), c)
 }
 
+// ExpandAdvertisedPattern returns the host name that a pod advertises.
 func ExpandAdvertisedPattern(pattern, pod string, c Cluster) string {
 	return strings.NewReplacer("{pod}", pod, "{cluster}", c.Name, "{namespace}", c.Namespace, "{domain}", c.DNSDomain()).Replace(pattern)
 }

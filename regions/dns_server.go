@@ -42,7 +42,7 @@ func (t *Topology) InClusterDNSServer() *InClusterServe {
 
 // PodDNSServers returns the nameservers in the dnsConfig of a cluster's database pods. It is empty if they use the cluster DNS.
 func (t *Topology) PodDNSServers(c Cluster) []string {
-	if in := t.InClusterDNSServer(); in != nil && in.PodDNS == podDNSStubDomain {
+	if in := t.InClusterDNSServer(); in != nil && in.PodDNS == PodDNSStubDomain {
 		return nil
 	}
 	return c.DNSServers

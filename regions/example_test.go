@@ -7,7 +7,7 @@ import (
 )
 
 // Five voters in three regions tolerate the loss of a region in steady state, and the loss of a zone while one replica restarts.
-func ExampleLayout_WorstExposure() {
+func ExampleLayout_WorstFaultTolerance() {
 	layout := regions.Layout{Model: regions.ModelRanges, Voters: 5, Goal: regions.FailureRegion}
 	for _, region := range []string{"us-east1", "us-west1", "europe-west1"} {
 		for i, zone := range []string{"b", "c", "d"} {

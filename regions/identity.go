@@ -15,8 +15,6 @@ const (
 	IdentityDisabled = "disabled"
 )
 
-func IdentityModes() []string { return []string{IdentityEnabled, IdentityDisabled} }
-
 // IdentityVolume is the pod volume of the identity ConfigMap.
 const IdentityVolume = "quorate-identity"
 

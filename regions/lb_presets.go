@@ -1,10 +1,6 @@
 package regions
 
-import (
-	"maps"
-	"slices"
-	"strings"
-)
+import "strings"
 
 // loadBalancerPreset requests an internal load balancer that other regions can reach.
 type loadBalancerPreset struct {
@@ -14,8 +10,10 @@ type loadBalancerPreset struct {
 	InternalKey string
 }
 
+// AWSTargetTypeAnnotation selects whether a network load balancer forwards to nodes or to pods.
 const AWSTargetTypeAnnotation = "service.beta.kubernetes.io/aws-load-balancer-nlb-target-type"
 
+// LoadBalancerPresets returns the presets by name.
 func LoadBalancerPresets() map[string]loadBalancerPreset {
 	const (
 		aws           = "service.beta.kubernetes.io/aws-load-balancer-"
@@ -42,8 +40,6 @@ func LoadBalancerPresets() map[string]loadBalancerPreset {
 		"none":    {},
 	}
 }
-
-func LoadBalancerPresetNames() []string { return slices.Sorted(maps.Keys(LoadBalancerPresets())) }
 
 // PresetOfPlatform returns the preset for another name of its platform, or "". The most similar preset can be the wrong one.
 func PresetOfPlatform(name string) string {

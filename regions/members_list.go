@@ -12,8 +12,6 @@ const (
 	MembershipDynamic = "dynamic"
 )
 
-func MembershipModes() []string { return []string{MembershipStatic, MembershipDynamic} }
-
 // UsesMemberList reports whether a replica with an empty volume needs a member list to start.
 func (t *Topology) UsesMemberList() bool {
 	facts := t.ProfileFacts()

@@ -8,10 +8,6 @@ const (
 	ScaleInProtectionDisabled = "disabled"
 )
 
-func ScaleInProtectionModes() []string {
-	return []string{ScaleInProtectionEnabled, ScaleInProtectionDisabled}
-}
-
 // ScaleInRecord is the scale-in protection state that each cluster stores in its state ConfigMap.
 type ScaleInRecord struct {
 	FormatVersion string `json:"format_version,omitempty"`

@@ -154,6 +154,7 @@ func (t *topologyPatches) forEachSecretValue(visit func(p inlinePatch, location 
 	}
 }
 
+// EncodeYAMLNode formats a topology as it is recorded.
 func EncodeYAMLNode(node *yaml.Node) (string, error) {
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)

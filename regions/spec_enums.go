@@ -8,7 +8,7 @@ const (
 	LocalityNoZone             = "none"
 
 	PodDNSConfig     = "dnsConfig"
-	podDNSStubDomain = "stubDomain"
+	PodDNSStubDomain = "stubDomain"
 )
 
 // The values of spec.dataChecks.
@@ -17,15 +17,14 @@ const (
 	DataChecksDisabled = "disabled"
 )
 
-func DataCheckModes() []string { return []string{DataChecksEnabled, DataChecksDisabled} }
-
 // The values of spec.logicalReplication.
-const logicalEnabled, LogicalDisabled = "enabled", "disabled"
-
-func LogicalReplicationModes() []string { return []string{logicalEnabled, LogicalDisabled} }
+const (
+	LogicalEnabled  = "enabled"
+	LogicalDisabled = "disabled"
+)
 
 // UsesLogicalReplication reports whether spec.logicalReplication is enabled.
-func (t *Topology) UsesLogicalReplication() bool { return t.Spec.LogicalReplication == logicalEnabled }
+func (t *Topology) UsesLogicalReplication() bool { return t.Spec.LogicalReplication == LogicalEnabled }
 
 // The values of spec.podSecurity. If it is empty, pods run as the user of their image.
 const (
@@ -33,39 +32,14 @@ const (
 	PodSecurityOpenShift  = "openshift"
 )
 
-func PodSecurityModes() []string { return []string{PodSecurityRestricted, PodSecurityOpenShift} }
-
 // The values of spec.tls.handOn.
 const (
 	CertDistributionEnabled  = "enabled"
 	CertDistributionDisabled = "disabled"
 )
 
-func CertDistributionModes() []string {
-	return []string{CertDistributionEnabled, CertDistributionDisabled}
-}
-
 // The values of serve.inCluster.forwarderLimits.
 const (
 	ForwarderLimitsEnabled  = "enabled"
 	ForwarderLimitsDisabled = "disabled"
 )
-
-func ForwarderLimitModes() []string { return []string{ForwarderLimitsEnabled, ForwarderLimitsDisabled} }
-
-func TLSModes() []string { return []string{TLSBuiltin, "cert-manager", "secret", TLSDisabled} }
-func CertificateRequirements() []string {
-	return []string{CertificatesRequired, CertificatesOptional}
-}
-func PodDNSModes() []string { return []string{PodDNSConfig, podDNSStubDomain} }
-func LocalityZoneModes() []string {
-	return []string{LocalityPodLabel, LocalityStatefulSetPerZone, LocalityNoZone}
-}
-
-func FailureValues() []string {
-	return []string{string(FailureNone), string(FailureNode), string(FailureZone), string(FailureRegion)}
-}
-
-func QuorumModelValues() []string {
-	return []string{string(ModelNone), string(ModelQuorumGroup), string(ModelRanges)}
-}

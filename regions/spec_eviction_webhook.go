@@ -11,8 +11,6 @@ type EvictionWebhook struct {
 	FailurePolicy string `yaml:"failurePolicy,omitempty" json:"failurePolicy,omitempty"`
 }
 
-func WebhookFailurePolicies() []string { return []string{"Ignore", "Fail"} }
-
 // EvictionWebhookComponent is the app.kubernetes.io/component label of the webhook's objects.
 const EvictionWebhookComponent = "eviction-webhook"
 

@@ -13,23 +13,17 @@ const (
 	NetworkHost         = "hostNetwork"
 )
 
-func NetworkModes() []string { return []string{NetworkFlat, NetworkLoadBalancer, NetworkHost} }
-
 // The values of spec.network.addresses.public.
 const (
 	PublicAddressesRefused = "refused"
 	PublicAddressesAllowed = "allowed"
 )
 
-func PublicAddressModes() []string { return []string{PublicAddressesRefused, PublicAddressesAllowed} }
-
 // The values of loadBalancer.nodePorts.
 const (
 	NodePortsEnabled  = "enabled"
 	NodePortsDisabled = "disabled"
 )
-
-func NodePortModes() []string { return []string{NodePortsEnabled, NodePortsDisabled} }
 
 // Network describes how replicas in different clusters connect to each other.
 type Network struct {

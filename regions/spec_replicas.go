@@ -24,6 +24,7 @@ func (t *Topology) Pools(c Cluster) []PoolSize {
 	return t.MemberPools(c)
 }
 
+// MemberPools is Pools without the read replicas.
 func (t *Topology) MemberPools(c Cluster) []PoolSize {
 	if t.HasStatefulSetPerZone() && len(c.Zones) > 0 {
 		return t.poolsPerZone(c)

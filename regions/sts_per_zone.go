@@ -20,6 +20,7 @@ func (t *Topology) UsesProfileManifests() bool {
 	return t.Spec.Base == "" && t.ProfileFacts().HasBuiltinManifests()
 }
 
+// ZonePoolName returns the name of the StatefulSet in an availability zone.
 func (t *Topology) ZonePoolName(zone string) string { return t.Metadata.Name + "-" + zone }
 
 // poolsPerZone returns one pool per availability zone, in the declared order. The remainder of an uneven split goes to the first zones, so

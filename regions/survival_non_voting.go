@@ -16,6 +16,7 @@ func (t *Topology) VotingReplicas() []Replica {
 	return slices.DeleteFunc(t.Replicas(), func(r Replica) bool { return !t.IsVotingPool(r.ID.Pool) })
 }
 
+// VotingPools returns the pools whose replicas vote.
 func (t *Topology) VotingPools(c Cluster) []PoolSize {
 	return lists.Filter(t.Pools(c), func(p PoolSize) bool { return t.IsVotingPool(p.Name) })
 }

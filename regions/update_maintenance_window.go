@@ -12,8 +12,6 @@ const (
 	OnFailureRollback = "rollback"
 )
 
-func OnFailureModes() []string { return []string{OnFailureStop, OnFailureRollback} }
-
 // WeekdayNames is indexed by time.Weekday.
 func WeekdayNames() []string { return []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"} }
 
@@ -126,6 +124,7 @@ func ParseWindowEnd(clock string) (time.Time, error) {
 	return time.Parse(TimeOfDayLayout, clock)
 }
 
+// MidnightWindowEnd is the end of a window that lasts until midnight.
 const MidnightWindowEnd = "24:00"
 
 func (w Window) effectiveDays() []string {
@@ -135,4 +134,5 @@ func (w Window) effectiveDays() []string {
 	return w.Days
 }
 
+// TimeOfDayLayout is the format of the times of a window.
 const TimeOfDayLayout = "15:04"

@@ -55,7 +55,7 @@ func (d *lostNodeDetector) check(ctx context.Context, watched clusterSnapshot, m
 func (d *lostNodeDetector) isReplacing(id regions.ReplicaID) bool {
 	return slices.ContainsFunc(d.run.plan.Steps, func(s planner.Step) bool {
 		t := s.Traits()
-		return (t.KeepsDisks || t.Destroys || t.MovesVolumes || t.Replicas == planner.EffectStops) &&
+		return (t.RetainsVolumes || t.Destroys || t.MovesVolumes || t.Replicas == planner.EffectStops) &&
 			(slices.Contains(s.Payload.Targets, id) || len(s.Payload.Targets) == 0 && s.Cluster == id.Cluster)
 	})
 }

@@ -72,7 +72,7 @@ func (h setPartitionStep) pinAllReplicas(ctx context.Context, seen clusterSnapsh
 	}
 	if err := h.statefulSetClient().setReplicasAndPartition(ctx, seen, sts, sts.Replicas, max(*h.step.Payload.Partition,
 		sts.Replicas)); err != nil ||
-		!h.step.Payload.TakeBack {
+		!h.step.Payload.Undo {
 		return err
 	}
 	return h.statefulSetClient().recordPartitionReleased(ctx, sts.Name, false)

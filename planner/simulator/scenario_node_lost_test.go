@@ -100,7 +100,7 @@ func TestReplacementStopsWaitingForLostNode(t *testing.T) {
 		w, id := fiveMemberEtcd(), replicaIn("north", 0)
 		f.mustApply(withoutUpdateSurvivalGoal(w), "install")
 		c, began := f.prepareReplace(withoutUpdateSurvivalGoal(w), id, "replace"), time.Now()
-		at := slices.IndexFunc(c.plan.Steps, func(s planner.Step) bool { return s.Traits().KeepsDisks })
+		at := slices.IndexFunc(c.plan.Steps, func(s planner.Step) bool { return s.Traits().RetainsVolumes })
 		c.onEvent = func(e rollout.Event) {
 			if e.Type == rollout.EventStepStart && e.Step == c.plan.Steps[at].ID {
 				time.AfterFunc(time.Millisecond, func() { f.loseNode(id, false) })

@@ -35,27 +35,30 @@ func TestValidTopologies(t *testing.T) {
 		want      regions.Survive
 		remaining []string // codes of warnings and notes
 	}{
-		{"bank.yaml", regions.Survive{regions.FailureRegion, 5, regions.FailureZone, regions.ModelRanges}, nil},
-		{"smallest.yaml", regions.Survive{regions.FailureZone, 3, regions.FailureNone, regions.ModelRanges}, []string{
+		{"bank.yaml", regions.Survive{Failure: regions.FailureRegion, Voters: 5, WhileUpdating: regions.FailureZone,
+			Model: regions.ModelRanges}, nil},
+		{"smallest.yaml", regions.Survive{Failure: regions.FailureZone, Voters: 3, WhileUpdating: regions.FailureNone,
+			Model: regions.ModelRanges}, []string{
 			codeSurvivalGoalDefaulted,
 			codeSurvivalGoalDefaulted,
 		}},
 		{
 			"in-cluster.yaml",
-			regions.Survive{regions.FailureNone, 3, regions.FailureNone, regions.ModelRanges},
+			regions.Survive{Failure: regions.FailureNone, Voters: 3, WhileUpdating: regions.FailureNone, Model: regions.ModelRanges},
 			[]string{codeSurvivalGoalDefaulted, codeOnlyTwoRegions},
 		},
 		{
 			"generic.yaml",
-			regions.Survive{regions.FailureNone, 0, regions.FailureNone, regions.ModelNone},
+			regions.Survive{Failure: regions.FailureNone, Voters: 0, WhileUpdating: regions.FailureNone, Model: regions.ModelNone},
 			[]string{codeNoSurvivalGoal, codeOnlyTwoRegions},
 		},
 		{
 			"pools.yaml",
-			regions.Survive{regions.FailureZone, 7, regions.FailureNode, regions.ModelQuorumGroup},
+			regions.Survive{Failure: regions.FailureZone, Voters: 7, WhileUpdating: regions.FailureNode, Model: regions.ModelQuorumGroup},
 			[]string{codeSurvivalGoalDefaulted, codePoolsShareQuorum},
 		},
-		{"one-each.yaml", regions.Survive{regions.FailureRegion, 3, regions.FailureNone, regions.ModelQuorumGroup}, nil},
+		{"one-each.yaml", regions.Survive{Failure: regions.FailureRegion, Voters: 3, WhileUpdating: regions.FailureNone,
+			Model: regions.ModelQuorumGroup}, nil},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -84,19 +84,19 @@ func workloadRules() map[string]func(*schemaNode) {
 
 		"spec.readReplicaResources.requests.*": quantityRule,
 		"spec.readReplicaResources.limits.*":   quantityRule,
-		"spec.tls.mode":                        enumRule("", regions.TLSModes()),
-		"spec.tls.certificates":                enumRule("", regions.CertificateRequirements()),
-		"spec.tls.handOn":                      enumRule(regions.CertDistributionDisabled, regions.CertDistributionModes()),
+		"spec.tls.mode":                        enumRule("", tlsModes()),
+		"spec.tls.certificates":                enumRule("", certificateRequirements()),
+		"spec.tls.handOn":                      enumRule(regions.CertDistributionDisabled, certDistributionModes()),
 		"spec.databases[]":                     func(s *schemaNode) { s.Required = []string{"name", "owner"} },
 		"spec.roles[]":                         func(s *schemaNode) { s.Required = []string{"name"} },
 		"spec.tls.services[]":                  dnsLabelRule,
 		"spec.tls.files":                       func(s *schemaNode) { s.Required = []string{"ca", "cert", "key"} },
-		"spec.locality.zone":                   enumRule(defaultLocalityZoneMode, regions.LocalityZoneModes()),
-		"spec.dataChecks":                      enumRule("", regions.DataCheckModes()),
-		"spec.scaleInProtection":               enumRule("", regions.ScaleInProtectionModes()),
-		"spec.spread":                          enumRule(regions.RegionExpansionDisabled, regions.RegionExpansionModes()),
-		"spec.membership":                      enumRule("", regions.MembershipModes()),
-		"spec.podSecurity":                     enumRule("", regions.PodSecurityModes()),
+		"spec.locality.zone":                   enumRule(defaultLocalityZoneMode, localityZoneModes()),
+		"spec.dataChecks":                      enumRule("", dataCheckModes()),
+		"spec.scaleInProtection":               enumRule("", scaleInProtectionModes()),
+		"spec.spread":                          enumRule(regions.RegionExpansionDisabled, regionExpansionModes()),
+		"spec.membership":                      enumRule("", membershipModes()),
+		"spec.podSecurity":                     enumRule("", podSecurityModes()),
 
 		"spec.networkPolicy.clients[]":              networkPeerRule,
 		"spec.networkPolicy.clients[].namespace":    dnsLabelRule,
@@ -133,14 +133,14 @@ func customizationRules() map[string]func(*schemaNode) {
 func networkRules() map[string]func(*schemaNode) {
 	const cluster = "spec.regions[].clusters[]"
 	rules := map[string]func(*schemaNode){
-		"spec.network.mode":                     enumRule(defaultNetworkMode, regions.NetworkModes()),
-		"spec.network.addresses.public":         enumRule(regions.PublicAddressesRefused, regions.PublicAddressModes()),
+		"spec.network.mode":                     enumRule(defaultNetworkMode, networkModes()),
+		"spec.network.addresses.public":         enumRule(regions.PublicAddressesRefused, publicAddressModes()),
 		"spec.network.addresses.privateCIDRs[]": patternRule(patternCIDR, "198.18.0.0/15"),
 		cluster + ".nodeCIDRs[]":                patternRule(patternCIDR, "10.101.0.0/20"),
 	}
 	for _, owner := range []string{"spec.network.loadBalancer", cluster + ".loadBalancer"} {
-		rules[owner+".preset"] = enumRule("", regions.LoadBalancerPresetNames())
-		rules[owner+".nodePorts"] = enumRule(regions.NodePortsEnabled, regions.NodePortModes())
+		rules[owner+".preset"] = enumRule("", loadBalancerPresetNames())
+		rules[owner+".nodePorts"] = enumRule(regions.NodePortsEnabled, nodePortModes())
 		rules[owner+".className"] = exampleRule("eks.amazonaws.com/nlb")
 		rules[owner+".ports"] = func(s *schemaNode) { s.UniqueItems = true }
 		rules[owner+".ports[]"] = integerRule(1, maxPort)
@@ -152,13 +152,13 @@ func networkRules() map[string]func(*schemaNode) {
 func identityRules() map[string]func(*schemaNode) {
 	const cluster = "spec.regions[].clusters[]"
 	return map[string]func(*schemaNode){
-		"spec.identity": enumRule(regions.IdentityDisabled, regions.IdentityModes()),
+		"spec.identity": enumRule(regions.IdentityDisabled, identityModes()),
 
-		"spec.evictionWebhook.failurePolicy": enumRule("Fail", regions.WebhookFailurePolicies()),
+		"spec.evictionWebhook.failurePolicy": enumRule("Fail", webhookFailurePolicies()),
 
 		"spec.minKubernetesVersion":   patternRule(regions.MinKubernetesVersionPattern, regions.OldestKubernetesVersion),
-		"spec.logicalReplication":     enumRule(regions.LogicalDisabled, regions.LogicalReplicationModes()),
-		"spec.replicaIDVariable":      enumRule(regions.IdentityEnabled, regions.IdentityModes()),
+		"spec.logicalReplication":     enumRule(regions.LogicalDisabled, logicalReplicationModes()),
+		"spec.replicaIDVariable":      enumRule(regions.IdentityEnabled, identityModes()),
 		cluster + ".replicaIDBase":    integerRule(0, profiles.MaxReplicaID),
 		cluster + ".replicaIDBases.*": integerRule(0, profiles.MaxReplicaID),
 	}
@@ -174,9 +174,9 @@ func networkPeerRule(s *schemaNode) { s.MinProperties = 1 }
 
 func survivalRules() map[string]func(*schemaNode) {
 	return map[string]func(*schemaNode){
-		"spec.survive.failure":       enumRule("", regions.FailureValues()),
-		"spec.survive.whileUpdating": enumRule("", regions.FailureValues()),
-		"spec.survive.model":         enumRule("", regions.QuorumModelValues()),
+		"spec.survive.failure":       enumRule("", failureValues()),
+		"spec.survive.whileUpdating": enumRule("", failureValues()),
+		"spec.survive.model":         enumRule("", quorumModelValues()),
 		"spec.survive.voters":        integerRule(1, maxTotalReplicas),
 		"spec.nonVotingPools":        func(s *schemaNode) { s.UniqueItems = true },
 		"spec.nonVotingPools[]":      dnsLabelRule,
@@ -194,8 +194,8 @@ func dnsRules() map[string]func(*schemaNode) {
 		serve:                                  func(s *schemaNode) { s.MinProperties = 1 },
 		serve + ".listen":                      patternRule(patternHostPort, "0.0.0.0:53"),
 		serve + ".inCluster":                   func(s *schemaNode) { s.Required = []string{"image", "forwarder"} },
-		serve + ".inCluster.podDNS":            enumRule(regions.PodDNSConfig, regions.PodDNSModes()),
-		serve + ".inCluster.forwarderLimits":   enumRule(regions.ForwarderLimitsEnabled, regions.ForwarderLimitModes()),
+		serve + ".inCluster.podDNS":            enumRule(regions.PodDNSConfig, podDNSModes()),
+		serve + ".inCluster.forwarderLimits":   enumRule(regions.ForwarderLimitsEnabled, forwarderLimitModes()),
 		serve + ".inCluster.priorityClassName": zone,
 		update: func(s *schemaNode) {
 			s.Required = []string{"server", "keyName"}
@@ -231,7 +231,7 @@ func rolloutRules() map[string]func(*schemaNode) {
 		"spec.rollout.finalizeAfter": durationRule(""),
 		"spec.failoverTimeout":       durationRule(""),
 
-		"spec.rollout.onFailure":          enumRule(regions.OnFailureStop, regions.OnFailureModes()),
+		"spec.rollout.onFailure":          enumRule(regions.OnFailureStop, onFailureModes()),
 		"spec.rollout.requireBackup":      durationRule(""),
 		"spec.rollout.backupCommand":      func(s *schemaNode) { s.MinItems = 1 },
 		"spec.rollout.backupCommand[]":    exampleRule("./last-backup.sh"),

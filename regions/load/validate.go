@@ -58,7 +58,7 @@ func (c validator) validateTypeMeta() {
 func (c validator) validateModes() {
 	s := c.t.Spec
 	networkValidator{c}.validate()
-	c.validateSupported("spec.locality.zone", s.Locality.Zone, regions.LocalityZoneModes(), regions.LocalityPodLabel,
+	c.validateSupported("spec.locality.zone", s.Locality.Zone, localityZoneModes(), regions.LocalityPodLabel,
 		regions.LocalityStatefulSetPerZone,
 		regions.LocalityNoZone)
 	statefulSetPerZoneValidator{c}.validate()

@@ -30,7 +30,10 @@ const (
 )
 
 // These are warnings about the built manifests.
-const CodePasswordSecret, CodeKubernetesTooOld = "unusable-password-secret", "kubernetes-too-old"
+const (
+	CodePasswordSecret   = "unusable-password-secret"
+	CodeKubernetesTooOld = "kubernetes-too-old"
+)
 
 const (
 	codeInvalidParameter      = "invalid-parameter"
@@ -145,7 +148,7 @@ func (c databaseValidator) validateLogicalReplication() {
 	if rules := c.t.ProfileFacts().Configuration; c.t.UsesLogicalReplication() && (rules == nil || !rules.LogicalReplication) {
 		c.errorf(path, codeNotForProfile, "remove the field", "profile %q does not support %s", truncateForMessage(c.t.Spec.Profile), path)
 	}
-	c.validateEnum(path, c.t.Spec.LogicalReplication, regions.LogicalReplicationModes())
+	c.validateEnum(path, c.t.Spec.LogicalReplication, logicalReplicationModes())
 }
 
 const authenticationPath = "spec.clientAuthentication"
@@ -342,7 +345,7 @@ func (c databaseValidator) validateEvictionWebhook() {
 	} else {
 		workloadValidator(c).validateImage(path+".image", w.Image)
 	}
-	c.validateEnum(path+".failurePolicy", w.FailurePolicy, regions.WebhookFailurePolicies())
+	c.validateEnum(path+".failurePolicy", w.FailurePolicy, webhookFailurePolicies())
 	if limit := validation.DNS1035LabelMaxLength - len(regions.EvictionWebhookName("")); len(c.t.Metadata.Name) > limit {
 		c.errorf("metadata.name", codeNameTooLong, fmt.Sprintf("use at most %d characters", limit), "the eviction webhook's Service "+
 			"would have too long a name")

@@ -47,9 +47,9 @@ func (c dnsServerValidator) validateInClusterServer(path string, in regions.InCl
 		}
 		c.validateImage(at, image.value)
 	}
-	c.validateSupported(path+".podDNS", in.PodDNS, regions.PodDNSModes(), regions.PodDNSModes()...)
+	c.validateSupported(path+".podDNS", in.PodDNS, podDNSModes(), podDNSModes()...)
 	if at := path + ".forwarderLimits"; in.ForwarderLimits != "" || c.isSet(at) {
-		c.validateSupported(at, in.ForwarderLimits, regions.ForwarderLimitModes(), regions.ForwarderLimitModes()...)
+		c.validateSupported(at, in.ForwarderLimits, forwarderLimitModes(), forwarderLimitModes()...)
 	}
 	if at := path + ".priorityClassName"; (in.PriorityClassName != "" || c.isSet(at)) &&
 		len(validation.IsDNS1123Subdomain(in.PriorityClassName)) > 0 {

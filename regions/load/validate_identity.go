@@ -43,8 +43,8 @@ type identityValidator struct{ validator }
 func (c identityValidator) validate() {
 	const path = "spec.identity"
 	s, facts := c.t.Spec, c.t.ProfileFacts()
-	c.validateEnum(path, s.Identity, regions.IdentityModes())
-	c.validateEnum("spec.replicaIDVariable", s.ReplicaIDVariable, regions.IdentityModes())
+	c.validateEnum(path, s.Identity, identityModes())
+	c.validateEnum("spec.replicaIDVariable", s.ReplicaIDVariable, identityModes())
 	switch {
 	case !c.t.HasIdentity():
 		c.validateWithoutIdentity()

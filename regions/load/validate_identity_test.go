@@ -122,14 +122,20 @@ func TestUpdatedReplicaIDs(t *testing.T) {
 	recording := func(ranges ...regions.ReplicaIDRange) regions.ClusterState {
 		return regions.ClusterState{Stored: regions.StateConfigMap{Clusters: map[string]string{"one": "uid"}, ReplicaIDs: ranges}}
 	}
-	removed, forged := regions.ReplicaIDRange{"gone", "db", 40, 2}, regions.ReplicaIDRange{"forged", "db", 50, 1}
+	removed, forged := regions.ReplicaIDRange{Cluster: "gone", Pool: "db", Base: 40, Count: 2},
+		regions.ReplicaIDRange{Cluster: "forged", Pool: "db", Base: 50, Count: 1}
 	states := []regions.ClusterState{
-		recording(removed, regions.ReplicaIDRange{"one", "db", 100, 5}),
-		recording(removed, regions.ReplicaIDRange{"one", "db", 100, 4}),
+		recording(removed, regions.ReplicaIDRange{Cluster: "one", Pool: "db", Base: 100, Count: 5}),
+		recording(removed, regions.ReplicaIDRange{Cluster: "one", Pool: "db", Base: 100, Count: 4}),
 		recording(forged, forged, forged),
 		{}, // new clusters have no vote
 		{},
 	}
 	assert.DeepEqual(t, regions.UpdatedReplicaIDs(top, nil, states),
-		regions.ReplicaIDRanges{removed, {"one", "db", 100, 4}, {"two", "meta", 20, 1}, {"two", "store", 30, 1}})
+		regions.ReplicaIDRanges{
+			removed,
+			{Cluster: "one", Pool: "db", Base: 100, Count: 4},
+			{Cluster: "two", Pool: "meta", Base: 20, Count: 1},
+			{Cluster: "two", Pool: "store", Base: 30, Count: 1},
+		})
 }

@@ -57,7 +57,7 @@ func (c networkValidator) validateMode() {
 		c.errorf(path, codeNotSupportedYet, hint, "%s is not a network mode", mode)
 		return
 	}
-	c.validateEnum(path, mode, regions.NetworkModes())
+	c.validateEnum(path, mode, networkModes())
 	// The planner checks a profile from a directory, whose hook may depend on the TLS mode.
 	if facts, isBuiltin := profiles.Of(c.t.Spec.Profile); c.t.UsesLoadBalancers() && isBuiltin && facts.Hooks.MemberIdentity == nil {
 		c.errorf(path, codeNotForProfile, "use another network mode, or a profile directory with hooks.memberIdentity",
@@ -72,7 +72,7 @@ func (c networkValidator) validateAddressPolicy() {
 	if policy == nil {
 		return
 	}
-	c.validateEnum(path+".public", policy.Public, regions.PublicAddressModes())
+	c.validateEnum(path+".public", policy.Public, publicAddressModes())
 	c.validateCIDRs(path+".privateCIDRs", policy.PrivateCIDRs)
 	for i, text := range policy.PrivateCIDRs {
 		if prefix, err := netip.ParsePrefix(text); err == nil && prefix.Bits() < 7 { // fc00::/7 is the largest private range
@@ -92,7 +92,7 @@ func (c networkValidator) validateLoadBalancers() {
 	switch {
 	case all == nil && c.t.UsesLoadBalancers():
 		c.errorf(path, codeInvalidLoadBalancer, "add `loadBalancer: {preset: NAME}`, where NAME is one of "+
-			strings.Join(regions.LoadBalancerPresetNames(), ", "), "`network.mode: %s` requires %s", regions.NetworkLoadBalancer, path)
+			strings.Join(loadBalancerPresetNames(), ", "), "`network.mode: %s` requires %s", regions.NetworkLoadBalancer, path)
 		return
 	case all != nil && c.t.UsesHostNetwork():
 		c.errorf(path, codeNotForNetworkMode, "remove it. If the deployment has load balancers, first apply it with `mode: flat`",
@@ -127,9 +127,9 @@ func (c networkValidator) validateLoadBalancerFields(path string, lb regions.Loa
 	if preset := regions.PresetOfPlatform(lb.Preset); preset != "" {
 		c.errorf(path+".preset", codeUnknownValue, "did you mean "+preset+"?", "%s.preset cannot be %q", path, lb.Preset)
 	} else {
-		c.validateEnum(path+".preset", lb.Preset, regions.LoadBalancerPresetNames())
+		c.validateEnum(path+".preset", lb.Preset, loadBalancerPresetNames())
 	}
-	c.validateEnum(path+".nodePorts", lb.NodePorts, regions.NodePortModes())
+	c.validateEnum(path+".nodePorts", lb.NodePorts, nodePortModes())
 	c.validateCIDRs(path+".sourceRanges", lb.SourceRanges)
 	if lb.ClassName != "" && len(validation.IsQualifiedName(lb.ClassName)) > 0 {
 		c.errorf(path+".className", codeInvalidLoadBalancer, "use the class of your load balancer controller, such as "+
@@ -159,7 +159,7 @@ func (c networkValidator) validateEffectiveLoadBalancer(path string, cl regions.
 	preset := regions.LoadBalancerPresets()[lb.Preset]
 	switch key := preset.InternalKey; {
 	case lb.Preset == "":
-		c.errorf(path+".preset", codeInvalidLoadBalancer, "set preset to one of "+strings.Join(regions.LoadBalancerPresetNames(), ", "),
+		c.errorf(path+".preset", codeInvalidLoadBalancer, "set preset to one of "+strings.Join(loadBalancerPresetNames(), ", "),
 			"cluster %q has no load balancer preset", truncateForMessage(cl.Name))
 	case c.t.AllowsPublicAddresses() && len(lb.Ports) == 0:
 		c.errorf(path+".ports", codePublicAddresses, "list only the ports that require TLS", "ports is required if public addresses "+

@@ -31,12 +31,12 @@ func (c profileValidator) validate() {
 		c.validateBuiltinProfile()
 	}
 	c.validateAdvertisedPattern()
-	c.validateEnum("spec.dataChecks", s.DataChecks, regions.DataCheckModes())
+	c.validateEnum("spec.dataChecks", s.DataChecks, dataCheckModes())
 	if s.DataChecks == regions.DataChecksEnabled && !regions.SupportsDataChecks(s.Profile) {
 		c.errorf("spec.dataChecks", codeNotForProfile, "remove dataChecks", "profile \"%s\" does not support dataChecks", s.Profile)
 	}
-	c.validateEnum("spec.scaleInProtection", s.ScaleInProtection, regions.ScaleInProtectionModes())
-	c.validateEnum("spec.membership", s.Membership, regions.MembershipModes())
+	c.validateEnum("spec.scaleInProtection", s.ScaleInProtection, scaleInProtectionModes())
+	c.validateEnum("spec.membership", s.Membership, membershipModes())
 	if s.Membership != "" && !c.t.UsesMemberList() {
 		c.errorf("spec.membership", codeNotForProfile, "remove spec.membership", "profile \"%s\" does not support spec.membership, "+
 			"because its replicas start without a member list", s.Profile)
@@ -60,7 +60,7 @@ func directoryHint(profile string) string {
 func (c profileValidator) validatePodSecurity() {
 	const path = "spec.podSecurity"
 	s := c.t.Spec
-	c.validateEnum(path, s.PodSecurity, regions.PodSecurityModes())
+	c.validateEnum(path, s.PodSecurity, podSecurityModes())
 	if s.Base != "" && (s.PodSecurity == regions.PodSecurityRestricted || s.PodSecurity == regions.PodSecurityOpenShift &&
 		c.t.InClusterDNSServer() == nil) {
 		c.errorf(path, codeNotForProfile, "set the securityContext in the manifests under spec.base instead",
@@ -186,7 +186,7 @@ func missingImageHint(database profiles.Profile) string {
 func (c profileValidator) validateRegionExpansion() {
 	const path = "spec.spread"
 	s := c.t.Spec
-	c.validateEnum(path, s.Spread, regions.RegionExpansionModes())
+	c.validateEnum(path, s.Spread, regionExpansionModes())
 	own := s.Base != "" && c.t.ProfileFacts().Topology.UserBase
 	switch {
 	case !regions.HasRegionExpansion(c.t):

@@ -40,7 +40,7 @@ func (c rolloutValidator) validate() {
 	if c.isSet("spec.rollout.finalizeAfter") {
 		c.validateFinalizeAfter(r.FinalizeAfter)
 	}
-	c.validateEnum("spec.rollout.onFailure", r.OnFailure, regions.OnFailureModes())
+	c.validateEnum("spec.rollout.onFailure", r.OnFailure, onFailureModes())
 	for i, w := range r.Windows {
 		c.validateMaintenanceWindow(indexPath("spec.rollout.windows", i), w)
 	}

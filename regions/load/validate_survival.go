@@ -14,9 +14,9 @@ type survivalValidator struct{ validator }
 
 func (c survivalValidator) validate() {
 	s := &c.t.Spec.Survive
-	c.validateEnum("spec.survive.failure", string(s.Failure), regions.FailureValues())
-	c.validateEnum("spec.survive.whileUpdating", string(s.WhileUpdating), regions.FailureValues())
-	c.validateEnum("spec.survive.model", string(s.Model), regions.QuorumModelValues())
+	c.validateEnum("spec.survive.failure", string(s.Failure), failureValues())
+	c.validateEnum("spec.survive.whileUpdating", string(s.WhileUpdating), failureValues())
+	c.validateEnum("spec.survive.model", string(s.Model), quorumModelValues())
 	c.resolveQuorumModel()
 	c.validateNonVotingPools()
 	if c.isSet("spec.survive.voters") && s.Voters < 1 {
@@ -47,7 +47,7 @@ func (c survivalValidator) resolveQuorumModel() {
 	case regions.ModelNone:
 		s.Model = cmp.Or(s.Model, regions.ModelNone)
 	default:
-		if s.Model != "" && s.Model != own && slices.Contains(regions.QuorumModelValues(), string(s.Model)) {
+		if s.Model != "" && s.Model != own && slices.Contains(quorumModelValues(), string(s.Model)) {
 			c.errorf("spec.survive.model", codeModelMismatch, "remove survive.model; the profile defines it",
 				"profile \"%s\" uses the quorum model \"%s\", so survive.model cannot be \"%s\"", c.t.Spec.Profile, own, s.Model)
 		}
@@ -86,9 +86,9 @@ func (c survivalValidator) isLayoutValid() bool {
 		codeInvalidAvailabilityZone, codeInvalidMaxUnavailable, codeInvalidVoters, codeModelMismatch, codeUnknownProfile,
 		codeMissingProfile, codeInvalidNonVotingPool) &&
 		c.t.Spec.Survive.Model != "" &&
-		slices.Contains(append(regions.FailureValues(), ""), string(c.t.Spec.Survive.Failure)) &&
-		slices.Contains(append(regions.FailureValues(), ""), string(c.t.Spec.Survive.WhileUpdating)) &&
-		slices.Contains(regions.QuorumModelValues(), string(c.t.Spec.Survive.Model)) &&
+		slices.Contains(append(failureValues(), ""), string(c.t.Spec.Survive.Failure)) &&
+		slices.Contains(append(failureValues(), ""), string(c.t.Spec.Survive.WhileUpdating)) &&
+		slices.Contains(quorumModelValues(), string(c.t.Spec.Survive.Model)) &&
 		!c.hasUndecodableUnder("spec.regions") && !c.hasUndecodableUnder("spec.survive") &&
 		!c.hasUndecodableUnder("spec.rollout.maxUnavailable") &&
 		!c.hasUndecodableUnder("spec.locality") && !c.hasUndecodableUnder("metadata.name")

@@ -53,32 +53,33 @@ func TestSystemRangesWarnWithoutChangingTheGoal(t *testing.T) {
 	}{
 		{
 			"{voters: 3}", "", uneven,
-			regions.Survive{regions.FailureRegion, 3, regions.FailureNone, regions.ModelRanges},
+			regions.Survive{Failure: regions.FailureRegion, Voters: 3, WhileUpdating: regions.FailureNone, Model: regions.ModelRanges},
 			[]string{"spec.survive.failure"},
 		},
 		{
 			"{}", "",
 			layoutShape{{3, 1, 1}},
-			regions.Survive{regions.FailureZone, 3, regions.FailureNone, regions.ModelRanges},
+			regions.Survive{Failure: regions.FailureZone, Voters: 3, WhileUpdating: regions.FailureNone, Model: regions.ModelRanges},
 			[]string{"spec.survive.failure"},
 		},
 		{
 			"{voters: 9}", "", threeByThreeShape(),
-			regions.Survive{regions.FailureRegion, 9, regions.FailureRegion, regions.ModelRanges},
+			regions.Survive{Failure: regions.FailureRegion, Voters: 9, WhileUpdating: regions.FailureRegion, Model: regions.ModelRanges},
 			[]string{"spec.survive.whileUpdating"},
 		},
 		{
 			"{voters: 9, whileUpdating: none}", "\n  rollout: {maxUnavailable: 3}", threeByThreeShape(),
-			regions.Survive{regions.FailureRegion, 9, regions.FailureNone, regions.ModelRanges},
+			regions.Survive{Failure: regions.FailureRegion, Voters: 9, WhileUpdating: regions.FailureNone, Model: regions.ModelRanges},
 			[]string{"spec.rollout.maxUnavailable"},
 		},
 		{
 			"{voters: 3}", "",
 			layoutShape{{1}, {1}, {1}},
-			regions.Survive{regions.FailureRegion, 3, regions.FailureNone, regions.ModelRanges},
+			regions.Survive{Failure: regions.FailureRegion, Voters: 3, WhileUpdating: regions.FailureNone, Model: regions.ModelRanges},
 			nil,
 		},
-		{"{}", "", threeByThreeShape(), regions.Survive{regions.FailureRegion, 5, regions.FailureZone, regions.ModelRanges}, nil},
+		{"{}", "", threeByThreeShape(), regions.Survive{Failure: regions.FailureRegion, Voters: 5, WhileUpdating: regions.FailureZone,
+			Model: regions.ModelRanges}, nil},
 	} {
 		topology, problems := Parse([]byte(cockroachTopologyYAML(tt.survive+tt.extra, tt.layout)), "")
 		var paths []string

@@ -30,7 +30,7 @@ func (c validator) validateTLS() {
 			"with your own manifests (spec.base), `tls.mode: %s` requires `spread: enabled`. That setting gives the replicas the DNS "+
 				"names in spec.dns.zone that the certificates are issued for", mode)
 	case mode != "":
-		c.validateSupported("spec.tls.mode", mode, regions.TLSModes(), c.t.SupportedTLSModes()...)
+		c.validateSupported("spec.tls.mode", mode, tlsModes(), c.t.SupportedTLSModes()...)
 	}
 	c.validateOptionalCertificates()
 	c.validateTLSDirectory()
@@ -43,7 +43,7 @@ func (c validator) validateTLS() {
 func (c validator) validateOptionalCertificates() {
 	const path = "spec.tls.certificates"
 	needed := c.t.Spec.TLS.Certificates
-	c.validateEnum(path, needed, regions.CertificateRequirements())
+	c.validateEnum(path, needed, certificateRequirements())
 	switch {
 	case needed != regions.CertificatesOptional:
 	case !c.t.Secure():
@@ -124,7 +124,7 @@ func (c validator) validateIssuer() {
 	const issuer, also = "spec.tls.issuer", "spec.tls.alsoTrust"
 	tls := c.t.Spec.TLS
 	if at := "spec.tls.handOn"; tls.HandOn != "" || c.isSet(at) {
-		c.validateSupported(at, tls.HandOn, regions.CertDistributionModes(), regions.CertDistributionModes()...)
+		c.validateSupported(at, tls.HandOn, certDistributionModes(), certDistributionModes()...)
 	}
 	switch {
 	case tls.Mode != regions.TLSCertManager && (tls.Issuer != nil || tls.AlsoTrust != "" || tls.HandOn != ""):

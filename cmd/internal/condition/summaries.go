@@ -224,13 +224,19 @@ func (f Facts) formatMissingReplicas() string {
 	return strings.Join(out, ", ")
 }
 
+// restoreFirst starts a hint with the restore of an evacuated region, if one is due.
+func (f Facts) restoreFirst() string {
+	if f.RestoreCommands == "" || f.ActiveRun != nil {
+		return ""
+	}
+	return f.restoreRegionHint() + ". Then, "
+}
+
 // recoveryHint returns the next step for replicas that are down.
 func (f Facts) recoveryHint() string {
 	switch {
-	case f.lostNodeHint() != "" && f.RestoreCommands != "" && f.ActiveRun == nil:
-		return f.restoreRegionHint() + ". Then, " + f.lostNodeHint()
 	case f.lostNodeHint() != "":
-		return f.lostNodeHint()
+		return f.restoreFirst() + f.lostNodeHint()
 	case f.ActiveRun != nil:
 		return "" // the run waits until it can continue
 	case f.RestoreCommands != "":

@@ -74,7 +74,7 @@ func describeStepResult(step planner.Step) string {
 	switch {
 	case step.Payload.Release:
 		return "rolling-update partitions released"
-	case step.Payload.TakeBack:
+	case step.Payload.Undo:
 		return "rolling-update partitions pinned"
 	case len(step.Payload.TakeOver) > 0:
 		return "existing objects adopted"

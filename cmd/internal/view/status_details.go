@@ -86,17 +86,24 @@ func (p statusPage) replicaDetails(m ReplicaStatus) []string {
 	if (membersSection{p.Status}).isVolumeAtRisk(m) {
 		out = append(out, p.style.colourise(ansiRed, id+": "+m.VolumeAtRisk+"; run `quorate plan` for recovery steps"))
 	}
+	if problem := p.dnsProblem(m); problem != "" {
+		out = append(out, p.style.colourise(ansiRed, problem))
+	}
+	return out
+}
+
+func (p statusPage) dnsProblem(m ReplicaStatus) string {
 	switch {
 	case p.awaitsDNS(m):
 	case m.DNSError != "":
-		out = append(out, p.style.colourise(ansiRed, "DNS lookup of "+m.DNSName+" failed: "+m.DNSError))
+		return "DNS lookup of " + m.DNSName + " failed: " + m.DNSError
 	case m.dnsMismatch != "":
-		out = append(out, p.style.colourise(ansiRed, texts.SafeLine(m.dnsMismatch)))
+		return texts.SafeLine(m.dnsMismatch)
 	case m.DNSState == dnsStateMismatch:
-		out = append(out, p.style.colourise(ansiRed, fmt.Sprintf("DNS name %s resolves to %s; expected %s", m.DNSName,
-			formatDNSAnswer("address", m.DNSAnswer), formatDNSAnswer("address", p.podIPs[m.DNSName]))))
+		return fmt.Sprintf("DNS name %s resolves to %s; expected %s", m.DNSName, formatDNSAnswer("address", m.DNSAnswer),
+			formatDNSAnswer("address", p.podIPs[m.DNSName]))
 	}
-	return out
+	return ""
 }
 
 // lockDetails names each holder of the lock once.
