@@ -123,7 +123,7 @@ func (i certManagerState) addClusterSteps(b *planBuilder, suffix, summary string
 			continue
 		}
 		step := certificatesStep(s, suffix, fmt.Sprintf(summary, s.name), why, 0)
-		step.Payload.Trust, step.Payload.AskedAnew = suffix != "", i.reissuing
+		step.Payload.Trust, step.Payload.Reissue = suffix != "", i.reissuing
 		if !deferIfClusterUnavailable(i.planState, b, step) { // the unreachable cluster may not trust the issuer
 			steps = append(steps, step)
 		}

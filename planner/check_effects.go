@@ -47,7 +47,7 @@ func effectsOf(s Step, t Traits) effects {
 		{effectTakesDown, s.Disruptive() || t.Replicas == EffectRestarts || t.Replicas == EffectStops || t.Reroutes},
 		{effectPlannedOutage, t.IsPlannedOutage && s.Disruptive()},
 		{effectStartsPods, t.Replicas == EffectRestarts || t.Replicas == EffectAdds},
-		{effectChangesTemplate, t.Renews && t.Replicas == EffectRestarts},
+		{effectChangesTemplate, t.UsesLatestTemplate && t.Replicas == EffectRestarts},
 		{effectRemovesMember, removesMember(s) || t.PreparesRemoval || s.StopsOnPause()},
 		{effectReleasesVolume, t.RetainsVolumes || t.Destroys || t.MovesVolumes},
 		{effectIrreversible, t.Final != ""},
@@ -112,7 +112,7 @@ func (ps *planState) restoresService(s Step) bool {
 
 func (ps *planState) finishesMembershipChange(s Step) bool {
 	t := s.Traits()
-	return (t.Counts || t.Removes || t.PreparesRemoval || s.Payload.Replaces) &&
+	return (t.ChangesMemberCount || t.Removes || t.PreparesRemoval || s.Payload.Replaces) &&
 		slices.ContainsFunc(s.Payload.Targets, func(id regions.ReplicaID) bool {
 			p := ps.findPool(id)
 			return p != nil && p.pendingMembershipChange(id.Ordinal) != nil

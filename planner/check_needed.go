@@ -46,7 +46,7 @@ func (ps *planState) stoppedReplicas(s Step) []regions.ReplicaID {
 // givesUpVolume reports whether the step takes the volume of a member, or commits the run to that.
 func givesUpVolume(s Step) bool {
 	t := s.Traits()
-	return s.Payload.DiscardVolume && t.Destroys || s.Payload.Replaces && (t.RetainsVolumes || t.Final != "" && !s.Payload.KeepsDisk)
+	return s.Payload.DiscardVolume && t.Destroys || s.Payload.Replaces && (t.RetainsVolumes || t.Final != "" && !s.Payload.KeepsVolume)
 }
 
 // isOldVolumeGone reports whether the step continues a replacement whose replica no longer has the volume that was marked.

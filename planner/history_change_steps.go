@@ -30,7 +30,7 @@ func stepMakesChange(s Step, c regions.Change) bool {
 	t := s.Traits()
 	switch c.Kind {
 	case regions.ChangeVersion, regions.ChangeQuota, regions.ChangeResources, regions.ChangePods:
-		return t.Renews && t.Replicas == EffectRestarts || t.HistoryChange == regions.ChangeRepaired
+		return t.UsesLatestTemplate && t.Replicas == EffectRestarts || t.HistoryChange == regions.ChangeRepaired
 	case regions.ChangeScaleInProtection:
 		return s.Payload.ScaleIn != nil && s.Payload.ScaleIn.Protection == c.To
 	case regions.ChangeStorage:
@@ -38,7 +38,7 @@ func stepMakesChange(s Step, c regions.Change) bool {
 	case regions.ChangeCertificates, regions.ChangeCARotated:
 		return t.HistoryChange == regions.ChangeCertificates
 	case regions.ChangeRestarted:
-		return t.HistoryChange == c.Kind || t.Replicas == EffectRestarts && t.Named
+		return t.HistoryChange == c.Kind || t.Replicas == EffectRestarts && t.HasNamedTargets
 	case regions.ChangeClusterRemoved, regions.ChangeReplicas, regions.ChangeRepaired:
 		return stepChangesReplicasOf(s, c)
 	default:

@@ -104,7 +104,8 @@ func (c *changeCollector) addTemplateChanges() {
 			c.addFieldChange(f)
 		}
 	}
-	if restarts := c.plan.HasStep(func(t Traits) bool { return t.Renews && t.Replicas == EffectRestarts }); restarts && len(c.out) == 0 {
+	if restarts := c.plan.HasStep(func(t Traits) bool { return t.UsesLatestTemplate && t.Replicas == EffectRestarts }); restarts &&
+		len(c.out) == 0 {
 		c.addOnce(regions.Change{Kind: regions.ChangePods}) // an earlier run started the update
 	}
 }
@@ -242,7 +243,8 @@ func (s Step) replicaDelta() int {
 // replicaCountBefore returns a pool's replica count before these steps, the first of which an earlier run may have partly done.
 func (p *pool) replicaCountBefore(steps []Step) int {
 	at := slices.IndexFunc(steps, func(s Step) bool { return s.Payload.Pool == p.name })
-	if at < 0 || !steps[at].Traits().Counts && !steps[at].Traits().Removes { // removed read replicas are not among the live ones
+	// removed read replicas are not among the live ones
+	if at < 0 || !steps[at].Traits().ChangesMemberCount && !steps[at].Traits().Removes {
 		return p.liveReplicas()
 	}
 	return *steps[at].Payload.Replicas - steps[at].replicaDelta()

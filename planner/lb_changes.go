@@ -27,7 +27,8 @@ func revertDNSTargets(ps *planState, b *planBuilder) {
 				continue
 			}
 			step := switchDNSStep(s, lb.Replica, publish)
-			step.ID, step.Payload.Back, step.Why = s.name+"/revert-dns/"+lb.Replica.Pod(), true, "an earlier run did not verify the switch"
+			step.ID, step.Payload.IsRevert, step.Why = s.name+"/revert-dns/"+lb.Replica.Pod(), true,
+				"an earlier run did not verify the switch"
 			if !lb.Unverified {
 				step.Why = "its load balancer " + loadbalancer.Problem(&lb)
 			}

@@ -50,7 +50,7 @@ func configMapEvidence(ps *planState, _ *Plan, _ Step) []evidence.Kind {
 
 func (ps *planState) trackLowestPartition(step Step, lowest map[*pool]int) {
 	to := step.Payload.Partition
-	if to == nil || !step.Traits().Renews {
+	if to == nil || !step.Traits().UsesLatestTemplate {
 		return
 	}
 	p := ps.findPool(regions.ReplicaID{Cluster: step.Cluster, Pool: step.Payload.Pool})

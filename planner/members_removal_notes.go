@@ -15,7 +15,7 @@ func (s Step) StopsOnPause() bool {
 
 // removesMember reports whether the step removes members from the database, including the old member of a replaced replica.
 func removesMember(s Step) bool {
-	return s.Traits().Replicas == EffectChangesMembership && s.Traits().Counts
+	return s.Traits().Replicas == EffectChangesMembership && s.Traits().ChangesMemberCount
 }
 
 // noteRemovalEffects adds notes on how a removal interacts with a pause and with node maintenance.

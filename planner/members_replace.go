@@ -131,7 +131,7 @@ func (r replacement) newStep(kind Kind, name, summary string, until Condition) S
 
 func (r replacement) markForReplacement(b *planBuilder) {
 	step := r.newStep(KindMarkForReplacement, "give-up", "Mark the member and volume of "+r.id().String()+" for replacement", "")
-	step.Why, step.Payload.KeepsDisk = regions.LostVolumeReason(r.clusterState(), r.id()), r.keepsCurrentVolume()
+	step.Why, step.Payload.KeepsVolume = regions.LostVolumeReason(r.clusterState(), r.id()), r.keepsCurrentVolume()
 	if c := r.planState.findCorruption(); c != nil {
 		step.Why = c.Summary()
 	}

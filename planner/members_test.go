@@ -110,7 +110,7 @@ func orderedChangeStepIDs(t *testing.T, p *planner.Plan) string {
 		if last != "" && !deps[s.ID][last] && !s.Traits().First {
 			t.Errorf("step %s may run concurrently with %s", s.ID, last)
 		}
-		if traits := s.Traits(); traits.Counts || traits.Removes {
+		if traits := s.Traits(); traits.ChangesMemberCount || traits.Removes {
 			last = s.ID
 		}
 		if s.Traits().Replicas != planner.EffectChecks && !slices.Contains([]planner.Kind{planner.KindApply, planner.KindHook}, s.Kind) {

@@ -20,7 +20,7 @@ func (p *Plan) describeUnschedulable(step Step, states []regions.ClusterState) [
 	var out []string
 	for _, id := range p.replicasToReschedule(step) {
 		if state := findClusterState(states, id.Cluster); state != nil {
-			if missing := describeMissingNode(*state, id, step.Traits().Renews); missing != "" {
+			if missing := describeMissingNode(*state, id, step.Traits().UsesLatestTemplate); missing != "" {
 				out = append(out, missing)
 			}
 		}

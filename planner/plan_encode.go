@@ -62,7 +62,7 @@ func validateSteps(steps []Step) error {
 		case s.Disruptive() && s.FaultTolerance == nil:
 			return fmt.Errorf("step %q is missing the \"exposure\" field (the fault tolerance during the step), which every step that "+
 				"stops replicas requires", s.ID)
-		case s.FaultTolerance != nil && !s.Disruptive() && s.Traits().Replicas != EffectChecks && !s.Traits().Counts:
+		case s.FaultTolerance != nil && !s.Disruptive() && s.Traits().Replicas != EffectChecks && !s.Traits().ChangesMemberCount:
 			return fmt.Errorf("step %q (kind %q) has an unexpected \"exposure\" field (the fault tolerance during a step that stops "+
 				"replicas)", s.ID, s.Kind)
 		}

@@ -128,7 +128,7 @@ func (s Step) workOfUnknownDuration() string {
 	if s.Payload.MovesData {
 		return "data rebalancing"
 	}
-	return s.Traits().Open
+	return s.Traits().UnboundedWork
 }
 
 // estimateStepDuration also reports whether the duration comes from replicas starting or stopping.
@@ -165,7 +165,7 @@ func (s Step) declaredDuration() (time.Duration, bool) {
 func (ps *planState) expectedWaits(p *Plan, length DurationEstimate) []ExpectedWait {
 	var out []ExpectedWait
 	for _, s := range p.Steps {
-		if s.Payload.AskedAnew {
+		if s.Payload.Reissue {
 			out = append(out, ExpectedWait{For: AwaitCertificates, Place: s.Cluster})
 		}
 	}

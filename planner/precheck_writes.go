@@ -32,7 +32,7 @@ func WritesToPrecheck(in Input, plan *Plan) map[string][]regions.PlannedWrite {
 
 // isDestructive reports whether the step removes a member, discards a volume or deletes a StatefulSet.
 func (t Traits) isDestructive() bool {
-	return t.Counts && t.Replicas == EffectChangesMembership || t.RetainsVolumes || t.Orphans || t.Destroys
+	return t.ChangesMemberCount && t.Replicas == EffectChangesMembership || t.RetainsVolumes || t.Orphans || t.Destroys
 }
 
 // plannedWrites returns the writes of a plan in one cluster that admission may deny, other than those of the overlay.

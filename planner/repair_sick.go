@@ -153,7 +153,7 @@ func soakBeforeRepair(ps *planState, b *planBuilder, r replica, position int) {
 // checkHealthEverywhere names the way out if the health check fails on every replica, since the restarts may be what repairs it.
 func checkHealthEverywhere(ps *planState, b *planBuilder, steps []Step) {
 	restarts := slices.ContainsFunc(steps, func(s Step) bool {
-		return s.Traits().Renews || isRequest[Restart](b.plan) || isRequest[evictionRequest](b.plan)
+		return s.Traits().UsesLatestTemplate || isRequest[Restart](b.plan) || isRequest[evictionRequest](b.plan)
 	})
 	switch problem := texts.SafeLine(ps.Health.Problem); {
 	case !restarts || ps.running != nil:

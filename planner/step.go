@@ -56,14 +56,14 @@ type Payload struct {
 	Rebuilt         *RebuiltCluster `json:"rebuilt,omitempty"`  // hook HookRebuilt
 	Version         string          `json:"version,omitempty"`  // HookFinalize: the resulting data version, such as 26.2, if known
 	IsRequested     bool            `json:"asked,omitempty"`    // HookFinalize, HookApproveProfile: requested with its own command
-	Back            bool            `json:"back,omitempty"`     // HookFinalize: the upgrade was rolled back; switch-dns: an unguarded revert
+	IsRevert        bool            `json:"back,omitempty"`     // HookFinalize: the upgrade was rolled back; switch-dns: an unguarded revert
 	// Generation is the resulting certificate generation. Certificates issued after IssuedAfter count as new (HookCertificates).
 	Generation  int       `json:"generation,omitempty"`
 	IssuedAfter time.Time `json:"issuedAfter,omitzero"`
-	// Trust is set if the step changes only the trust bundle. AskedAnew is set if it waits for cert-manager to reissue the changed
+	// Trust is set if the step changes only the trust bundle. Reissue is set if it waits for cert-manager to reissue the changed
 	// Certificates (HookCertificates).
-	Trust     bool `json:"trust,omitempty"`
-	AskedAnew bool `json:"askedAnew,omitempty"`
+	Trust   bool `json:"trust,omitempty"`
+	Reissue bool `json:"askedAnew,omitempty"`
 	// Peers are the clusters for which tokens are issued (credentials). The tokens are written directly to their Secret. Tokens for
 	// clusters outside the topology are always removed. For HookSecret and HookScripts, they are the clusters that get the object.
 	Peers []string `json:"peers,omitempty"`
@@ -88,8 +88,8 @@ type Payload struct {
 	Optional bool `json:"optional,omitempty"`
 	// Last is set if the members count as normal members until this step (remove).
 	Last bool `json:"last,omitempty"`
-	// KeepsDisk is set if the replica keeps its current volume (give-up).
-	KeepsDisk bool `json:"keepsDisk,omitempty"`
+	// KeepsVolume is set if the replica keeps its current volume (give-up).
+	KeepsVolume bool `json:"keepsDisk,omitempty"`
 	// Discards are the volumes to delete (discard).
 	Discards []VolumeToDelete `json:"discards,omitempty"`
 	// RemovedClusters are the removed clusters whose members are force-removed (expel).

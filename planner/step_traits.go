@@ -28,8 +28,8 @@ type Traits struct {
 	requirements []payloadRequirement
 
 	Replicas ReplicaEffect
-	// Counts is set if the number of members changes, so that the step reports the fault tolerance afterwards.
-	Counts bool
+	// ChangesMemberCount is set if the number of members changes, so that the step reports the fault tolerance afterwards.
+	ChangesMemberCount bool
 	// Removes is set if the target replicas are removed permanently, so that nothing waits for them.
 	Removes bool
 	// PreparesRemoval is set if a later step removes the target replica, whose removal can still be cancelled after this one.
@@ -46,8 +46,8 @@ type Traits struct {
 	Soaks bool
 	// IsPlannedOutage is set if the step takes replicas down on purpose, and requires a fully healthy deployment.
 	IsPlannedOutage bool
-	// Renews is set if the disrupted replicas restart with the latest template.
-	Renews bool
+	// UsesLatestTemplate is set if the disrupted replicas restart with the latest template.
+	UsesLatestTemplate bool
 	// KeepsTemplate is set if they restart with their current template.
 	KeepsTemplate bool
 	// Reroutes is set if the disrupted replicas keep running, but may lose their connections to other clusters.
@@ -58,8 +58,8 @@ type Traits struct {
 	UpdatesLoadBalancer bool
 	// deletesLoadBalancers is set if the step deletes Services, and then updates their record in the state ConfigMap.
 	deletesLoadBalancers bool
-	// Named is set if the user named the disrupted replicas. An unready one may be hung, so the step does not wait for it.
-	Named bool
+	// HasNamedTargets is set if the user named the disrupted replicas. An unready one may be hung, so the step does not wait for it.
+	HasNamedTargets bool
 	// Completes is set if the step completes its command, even while a cluster is unreachable.
 	Completes bool
 	// RestoresReplicas is set if the step lets replicas return that were taken down on purpose.
@@ -104,8 +104,8 @@ type Traits struct {
 	Undo string
 	// settingChanges returns the database settings that the step changes. It may be nil.
 	settingChanges func(*planState, Payload) []SettingChange
-	// Open names work of unknown duration in this step or the following ones.
-	Open string
+	// UnboundedWork names work of unknown duration in this step or the following ones.
+	UnboundedWork string
 	// InlineLabel is the step's label when a printed plan shows it on the line of the step that it belongs to.
 	InlineLabel string
 	// StopVerb is the verb for how the step stops replicas. It follows "3 to" in the summary line.

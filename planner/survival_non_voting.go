@@ -21,7 +21,7 @@ func checkVotingChange(ps *planState, b *planBuilder) {
 		return
 	}
 	usesDeclaration := slices.ContainsFunc(b.plan.Steps, func(s Step) bool {
-		return s.Traits().Overlay || s.Traits().Counts || s.Disruptive()
+		return s.Traits().Overlay || s.Traits().ChangesMemberCount || s.Disruptive()
 	})
 	if ps.AllowVotingChange || !usesDeclaration || b.plan.Recovery != nil || b.plan.Destroys {
 		b.addNote(change + ". The fault tolerance in this plan is computed from the new declaration")

@@ -122,7 +122,7 @@ func finalizeUpgrade(ps *planState, b *planBuilder) {
 	case deferIfClusterUnavailable(ps, b, ps.finalizeStep("finalize", "")):
 	case !blocksFinalization && record.From == ps.plannedVersion():
 		step := ps.finalizeStep("finalize", "the upgrade was rolled back, so finalization no longer needs to be blocked")
-		step.Summary, step.Payload.Back = "Re-enable automatic upgrade finalization", true
+		step.Summary, step.Payload.IsRevert = "Re-enable automatic upgrade finalization", true
 		b.chainStep(step)
 	case ps.Topology.Spec.Rollout.FinalizeAfterDuration() == 0:
 		b.chainStep(ps.finalizeStep("finalize", "all replicas run the new version; a finalized upgrade cannot be rolled back"))

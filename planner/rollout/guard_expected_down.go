@@ -22,7 +22,7 @@ type expectedDown struct {
 func (e *expectedDown) initFromPlan(plan *planner.Plan) {
 	e.steps, e.deferred, e.removals = map[regions.ReplicaID][]string{}, map[regions.ReplicaID][]string{}, plannedRemovals(plan)
 	for _, s := range plan.Steps {
-		if t := s.Traits(); !t.Removes && !t.Counts && t.HistoryChange != regions.ChangeReplaced || s.Payload.ReadReplica {
+		if t := s.Traits(); !t.Removes && !t.ChangesMemberCount && t.HistoryChange != regions.ChangeReplaced || s.Payload.ReadReplica {
 			continue
 		}
 		for _, id := range s.Payload.Targets {

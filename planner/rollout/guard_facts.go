@@ -47,7 +47,7 @@ func isDown(r replicas.Replica) bool { return !r.IsUp() }
 
 // areNamedTargetsDown reports whether the user named the targets, and their pods are not ready. They may be hung, or still serving.
 func (g disruptionGuard) areNamedTargetsDown(v clusterSnapshot, targets []regions.ReplicaID) bool {
-	return g.step.Traits().Named && v.areAll(targets, func(r replicas.Replica) bool { return r.Pod != nil && !r.IsUp() })
+	return g.step.Traits().HasNamedTargets && v.areAll(targets, func(r replicas.Replica) bool { return r.Pod != nil && !r.IsUp() })
 }
 
 // releasesStartingPod reports whether the step would lower the partition for a pod that may be serving when the controller deletes it.
@@ -59,7 +59,7 @@ func (g disruptionGuard) releasesStartingPod(v clusterSnapshot) bool {
 
 // updatesWithoutQuorum reports whether the step updates a replica that cannot become ready before others are updated too.
 func (b stepBase) updatesWithoutQuorum() bool {
-	return !b.run.plan.Lifecycle().IsNew() && b.step.Traits().Renews && b.step.Payload.Ordinal != nil &&
+	return !b.run.plan.Lifecycle().IsNew() && b.step.Traits().UsesLatestTemplate && b.step.Payload.Ordinal != nil &&
 		b.step.Payload.Condition == planner.ConditionRunning
 }
 
@@ -88,7 +88,7 @@ func (g disruptionGuard) doOthersStayDown(v clusterSnapshot, others map[regions.
 
 // areTargetsHung reports whether each replica that the user named may need its own restart, and OrderedReady would recreate it.
 func (g disruptionGuard) areTargetsHung(v clusterSnapshot, targets []regions.ReplicaID) bool {
-	return g.step.Traits().Named && g.step.Payload.Condition == planner.ConditionRunning &&
+	return g.step.Traits().HasNamedTargets && g.step.Payload.Condition == planner.ConditionRunning &&
 		v.areAll(targets, func(r replicas.Replica) bool { return r.Set != nil && !awaitsLowerOrdinal(v, r.ID) })
 }
 

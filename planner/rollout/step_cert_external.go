@@ -132,7 +132,7 @@ func (c certificatesStep) waitForExternalCertificates(ctx context.Context) (v cl
 // pendingIssuance lists what cert-manager has yet to issue. Unusable certificates may be the previous ones, so it includes their renewal.
 func (c certificatesStep) pendingIssuance(states []regions.ClusterState, unusable bool) []string {
 	missing := c.describeUnissued(states)
-	if c.step.Payload.AskedAnew || unusable {
+	if c.step.Payload.Reissue || unusable {
 		missing = append(missing, c.describeReissuing(states)...)
 	}
 	return missing

@@ -145,7 +145,7 @@ type switchDNSTargetStep struct{ loadBalancerClient }
 
 func (s switchDNSTargetStep) performStep(ctx context.Context) error {
 	id, publish := s.step.Payload.Targets[0], s.step.Payload.Published
-	if s.step.Payload.Back {
+	if s.step.Payload.IsRevert {
 		return s.setVerifiedTarget(ctx, publish)
 	}
 	err := s.disruptionGuard().prepareAndRunWhenSafe(ctx, s.step.Disrupts, s.requireDNSServersUpdated, s.switchTarget)

@@ -44,7 +44,7 @@ type beginReplacementStep struct{ stepBase }
 
 func (g beginReplacementStep) performStep(ctx context.Context) error {
 	takesDown := g.step.Payload.Targets
-	if g.step.Payload.KeepsDisk {
+	if g.step.Payload.KeepsVolume {
 		takesDown = nil
 	}
 	return g.runGuardedReplacement(ctx, takesDown, func(ctx context.Context, seen clusterSnapshot) error {
@@ -57,7 +57,7 @@ func (g beginReplacementStep) performStep(ctx context.Context) error {
 			return err
 		}
 		return g.recordMembershipChange(ctx, id, regions.MemberBeingReplaced, func(m *regions.MembershipChange) {
-			if m.Members = unionOfIDs(m.Members, previous); !g.step.Payload.KeepsDisk {
+			if m.Members = unionOfIDs(m.Members, previous); !g.step.Payload.KeepsVolume {
 				m.Disks = mergeVolumeRecords(m.Disks, regions.VolumesToRetain(seen.states[id.Cluster], id,
 					truncateToMillisUTC(g.run.Now())))
 			}
@@ -75,7 +75,7 @@ func (g beginReplacementStep) oldMemberIDs(ctx context.Context, seen clusterSnap
 		return nil, err
 	}
 	own := members.ForReplica(id)
-	if g.step.Payload.KeepsDisk && !g.run.Topology.UsesMemberList() {
+	if g.step.Payload.KeepsVolume && !g.run.Topology.UsesMemberList() {
 		own = slices.DeleteFunc(own, func(m regions.DatabaseMember) bool { return m.Live })
 	}
 	if dead := unidentifiedDeadMembers(members, seen); len(dead) > 0 {

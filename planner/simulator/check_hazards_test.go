@@ -588,7 +588,7 @@ func hazardsByCheck() map[string]hazard {
 			},
 			impossible: func(s hazardScene) string {
 				return unless(!s.plan.Destroys && s.plan.Recovery == nil && slices.ContainsFunc(s.plan.Steps, func(step planner.Step) bool {
-					return step.Disruptive() || step.Traits().Counts || step.Traits().Overlay
+					return step.Disruptive() || step.Traits().ChangesMemberCount || step.Traits().Overlay
 				}), "no step relies on the voting pools")
 			},
 		},

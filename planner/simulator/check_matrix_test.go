@@ -280,7 +280,7 @@ func (s hazardScene) forbiddenSteps(trial checkTrial) []string {
 	isHarmless := func(step planner.Step) bool {
 		t := step.Traits()
 		isDown := len(step.Payload.Targets) > 0 && len(lists.Difference(step.Payload.Targets, s.plan.Down)) == 0
-		changesDatabase := step.Disruptive() || t.Final != "" || t.Counts || t.Replicas == planner.EffectStops || t.Orphans
+		changesDatabase := step.Disruptive() || t.Final != "" || t.ChangesMemberCount || t.Replicas == planner.EffectStops || t.Orphans
 		switch {
 		case slices.Contains([]string{"needed-replica", "last-copy", "archive-gap"}, trial.check):
 			return false

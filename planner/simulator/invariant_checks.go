@@ -242,7 +242,7 @@ func restartsDownReplica(step planner.Step, seenDown bool) bool {
 	wasDown := step.Traits().Orphans && step.Payload.Condition == planner.ConditionRunning
 	// Cancelling a removal restarts drained members, which hold no data.
 	cancels := step.Traits().HistoryChange == regions.ChangeRemovalCancelled
-	return (step.Traits().Named || cancels) && (wasDown || seenDown)
+	return (step.Traits().HasNamedTargets || cancels) && (wasDown || seenDown)
 }
 
 // countOthersDown returns how many replicas other than target are down, and whether all down replicas fail to start.
@@ -291,7 +291,7 @@ func (r *simulatedRun) checkScaleUpDecision(cluster, op string) {
 	for _, name := range r.activeClusters() {
 		version, _ := strconv.Atoi(intent.Seen[name]["pods"])
 		down := slices.DeleteFunc(slices.Clone(r.sim.clusters[name].snapshots[version].down), func(id regions.ReplicaID) bool {
-			return step.Traits().Counts && slices.Contains(step.Payload.Targets, id) || slices.Contains(r.removedReplicas, id)
+			return step.Traits().ChangesMemberCount && slices.Contains(step.Payload.Targets, id) || slices.Contains(r.removedReplicas, id)
 		})
 		if version == 0 || len(down) > 0 {
 			r.sim.reportViolation("%s was allowed although %v was observed to be down in cluster %s", op, down, name)
@@ -315,7 +315,7 @@ func (r *simulatedRun) checkStepOutcome(e journal.Entry) {
 	if set := r.statefulSetToSettle(step); set != nil && set.currentRevision != set.updateRevision {
 		r.sim.reportViolation("%s of %s while %s is the current revision, not %s", e.Event, e.Step, set.currentRevision, set.updateRevision)
 	}
-	if t := step.Traits(); step.Payload.Condition != planner.ConditionReady || t.Replicas != planner.EffectAdds && !t.Renews {
+	if t := step.Traits(); step.Payload.Condition != planner.ConditionReady || t.Replicas != planner.EffectAdds && !t.UsesLatestTemplate {
 		return
 	}
 	for _, id := range step.Payload.Targets {
@@ -329,7 +329,7 @@ func (r *simulatedRun) checkStepOutcome(e journal.Entry) {
 // meetsStepPostcondition reports whether the pod serves, has its DNS record and runs the newest template. A replica that was restored
 // unchanged, or had to join before an update, may run an older one.
 func (p *fakePod) meetsStepPostcondition(step planner.Step) bool {
-	return p.isUp() && (p.revision == p.updateRevision || step.Payload.Missing || step.Traits().Counts) &&
+	return p.isUp() && (p.revision == p.updateRevision || step.Payload.Missing || step.Traits().ChangesMemberCount) &&
 		(p.sim.database.dnsRecords[p.dnsName()] == p.ip || p.sim.network.resolvesOnlyToLoadBalancer(p.id))
 }
 

@@ -238,7 +238,7 @@ func TestOutageCoversWholeRestart(t *testing.T) {
 func TestTracedOffsetsIncludeWorstMoment(t *testing.T) {
 	t.Parallel()
 	isSoak := func(s planner.Step) bool { return s.Traits().Soaks }
-	adds := func(s planner.Step) bool { return s.Traits().Counts }
+	adds := func(s planner.Step) bool { return s.Traits().ChangesMemberCount }
 	three, five, upgraded := threeMemberEtcd(), threeMemberEtcd().withReplicas(2, 2, 1), etcdTopology(etcdImageV2)
 	for name, c := range sampling.Map(t, 1, map[string]struct {
 		before, after testTopology

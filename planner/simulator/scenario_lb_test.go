@@ -430,7 +430,7 @@ func TestInterruptedSwitchIsReverted(t *testing.T) {
 			return f.clusters["west"].currentLoadBalancer(id).Unverified
 		})
 		c := f.prepareApply(w.switchingToFlat(), "again")
-		assert.Assert(t, c.plan.Steps[0].Payload.Back && c.plan.Steps[0].Payload.Published, "%+v", c.plan.Steps[0])
+		assert.Assert(t, c.plan.Steps[0].Payload.IsRevert && c.plan.Steps[0].Payload.Published, "%+v", c.plan.Steps[0])
 		f.mustApply(w, "give-up")
 		f.assertNetworkConverged(w)
 	})

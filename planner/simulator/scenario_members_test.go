@@ -264,7 +264,9 @@ func TestMembershipChangeSurvivesOutages(t *testing.T) {
 				t.Fatal(describeRunError(err))
 			}
 			_, plan = observeAndPlan(t, sim, c[1])
-			steps := slices.DeleteFunc(plan.Steps, func(s planner.Step) bool { return !s.Traits().Counts && !s.Traits().Removes })
+			steps := slices.DeleteFunc(plan.Steps, func(s planner.Step) bool {
+				return !s.Traits().ChangesMemberCount && !s.Traits().Removes
+			})
 			losses := []string{"r-east", "r-north", "node:east/bank-1", "west/bank-0", "quorate"}
 			for i := 0; i < len(steps)*len(losses); i += samplingStride(sampling.Size(t, 13, 4)) {
 				step, loss := steps[i/len(losses)], losses[i%len(losses)]

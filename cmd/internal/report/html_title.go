@@ -64,7 +64,7 @@ func operationTitleFromSteps(r Report, newImage bool) string {
 	return strings.ToUpper(name[:1]) + name[1:]
 }
 
-func updatesReplica(s planner.Step) bool { return s.Traits().Renews && s.Disruptive() }
+func updatesReplica(s planner.Step) bool { return s.Traits().UsesLatestTemplate && s.Disruptive() }
 
 type imageChange struct{ before, after string }
 

@@ -53,7 +53,7 @@ func (t *stepCounts) addStep(step planner.Step) {
 		t.disrupted += n
 	case traits.Replicas == planner.EffectAdds:
 		t.started += countStartedReplicas(step)
-	case traits.Replicas == planner.EffectRestarts && traits.Renews:
+	case traits.Replicas == planner.EffectRestarts && traits.UsesLatestTemplate:
 		t.updated += n
 	case traits.Replicas == planner.EffectRestarts:
 		t.restarted += n

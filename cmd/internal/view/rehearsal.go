@@ -111,7 +111,7 @@ func (r *RehearsalPrinter) printStepDone(e rollout.Event) {
 	if step.Traits().TestsInPod {
 		line += r.style.colourise(ansiYellow, " (check not simulated)")
 	}
-	if tolerance := step.FaultTolerance; tolerance != nil && (step.Disruptive() || step.Traits().Counts) && r.goalApplies {
+	if tolerance := step.FaultTolerance; tolerance != nil && (step.Disruptive() || step.Traits().ChangesMemberCount) && r.goalApplies {
 		r.lowestTolerance = weakestOf(r.lowestTolerance, tolerance)
 		if step.Disruptive() {
 			line += r.style.colourise(ansiYellow, "; during this step the database "+tolerance.String())

@@ -15,7 +15,7 @@ func DescribeStepFaultTolerance(step planner.Step) string {
 // describeStepFaultTolerance also shows after, the fault tolerance after the step's checks. For a non-disruptive membership change, it
 // describes the resulting state.
 func (s Style) describeStepFaultTolerance(step planner.Step, after *regions.FaultTolerance) string {
-	if step.FaultTolerance == nil || !step.Traits().Counts || step.Disruptive() {
+	if step.FaultTolerance == nil || !step.Traits().ChangesMemberCount || step.Disruptive() {
 		return s.describeToleratedFailure(step.FaultTolerance, after)
 	}
 	if !step.FaultTolerance.HasQuorum() {
@@ -31,7 +31,7 @@ func (s Style) describeStepFaultTolerance(step planner.Step, after *regions.Faul
 // DescribeFinalFaultTolerance describes the fault tolerance after the plan's membership changes, or returns "" if it has none.
 func DescribeFinalFaultTolerance(p *planner.Plan) string {
 	for _, step := range slices.Backward(p.Steps) {
-		if step.Traits().Counts && step.FaultTolerance != nil && !step.Payload.Replaces {
+		if step.Traits().ChangesMemberCount && step.FaultTolerance != nil && !step.Payload.Replaces {
 			return step.FaultTolerance.String()
 		}
 	}
