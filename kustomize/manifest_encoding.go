@@ -29,6 +29,12 @@ func diagnoseInvalidYAML(text []byte) (load.SyntaxError, bool) {
 	if bytes.Contains(text, []byte("\r---")) { // kustomize would silently read only the first document
 		return load.SyntaxError{Line: 1, Message: "its lines end with only a carriage return", Hint: "save it with Unix line endings"}, true
 	}
+	if before, _, found := bytes.Cut(text, []byte("\n\ufeff")); found { // it would become part of a key, and hide that field
+		return load.SyntaxError{
+			Line: bytes.Count(before, []byte("\n")) + 2, Message: "the line starts with a byte order mark, as in concatenated files",
+			Hint: "delete that invisible character",
+		}, true
+	}
 	_, suspect := load.DiagnoseText(text, 0)
 	if !suspect && !bytes.Contains(text, []byte("\t")) || utf8.Valid(text) && json.Valid(text) {
 		return load.SyntaxError{}, false

@@ -59,7 +59,7 @@ func loadProfile(t *regions.Topology, opts profiles.ConnectionOptions) (profiles
 	case t.ProfileSource != nil:
 		return t.ProfileSource.Load(t.Spec.Profile, opts)
 	case t.UsesProfileDirectory():
-		return profiles.Profile{}, fmt.Errorf("directory %s was not read; parse the topology with regions.ParseWithProfile", t.Spec.Profile)
+		return profiles.Profile{}, fmt.Errorf("directory %s was not read; parse the topology with load.ParseWithProfile", t.Spec.Profile)
 	}
 	return profiles.Load(t.Spec.Profile, opts)
 }

@@ -34,7 +34,7 @@ type Overlay struct {
 	Dir     string // such as overlays/use1
 }
 
-// Render returns the kustomize directories of a topology that regions.Parse accepted. base is the directory of spec.base, or nil if that
+// Render returns the kustomize directories of a topology that load.Parse accepted. base is the directory of spec.base, or nil if that
 // is unset. The output is deterministic. Complete it with [Rendering.AddIdentity] and [Rendering.CompleteSyncOptions].
 //
 // The error lists every unsupported or ineffective setting, with its field path or its file and line.

@@ -41,7 +41,7 @@ func renderZoneStatefulSets(files map[string][]byte, p profiles.Profile, dir str
 	return nil
 }
 
-// validateClusterZones requires every cluster to list its zones if each zone has a StatefulSet. regions.Parse reports the same with a line
+// validateClusterZones requires every cluster to list its zones if each zone has a StatefulSet. load.Parse reports the same with a line
 // number.
 func validateClusterZones(t *regions.Topology) []error {
 	if !t.HasStatefulSetPerZone() {

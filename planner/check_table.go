@@ -20,7 +20,7 @@ type safetyCheck struct {
 	evaluate func(ps *planState, b *planBuilder, steps []Step)
 	// precondition is set if evaluate ignores the steps, so that an operation may run it before it adds any (checkPreconditions).
 	precondition bool
-	// beforeStep is set if the engine also evaluates the check immediately before each step's write (CheckStep).
+	// beforeStep is set if the engine also evaluates the check immediately before each step's write (StepCheck).
 	beforeStep bool
 	// waitsOn lists the refusal codes that may pass by themselves. The engine waits for that instead of stopping.
 	waitsOn []string

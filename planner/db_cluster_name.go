@@ -13,7 +13,7 @@ import (
 var literalNamePattern = regexp.MustCompile(`^[-._A-Za-z0-9]+$`)
 
 // WithClusterName appends the cluster name flag to a command for a replica's container, if the replica was started with a cluster name
-// and the command must repeat it ([kustomize.ClusterName]).
+// and the command must repeat it ([profiles.ClusterNameFlag]).
 func WithClusterName(profile profiles.Profile, state regions.ClusterState, id regions.ReplicaID, argv []string) []string {
 	cfg, pod := profile.Members.ClusterName, FindPod(state, id)
 	if pod == nil || !cfg.RequiredBy(argv) {

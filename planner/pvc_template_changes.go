@@ -75,7 +75,7 @@ func volumeAttributesHint(s *targetCluster, pool, template, class string) string
 }
 
 // noteUnchangedPVCMetadata notes the labels and annotations of volume claim templates that an update of the StatefulSet leaves unchanged
-// ([regions.WithLiveClaimMetadata]).
+// ([regions.WithLivePVCMetadata]).
 func noteUnchangedPVCMetadata(b *planBuilder, s *targetCluster, o regions.ObjectState) {
 	desired := s.desiredStatefulSet(o.Ref.Name)
 	if !o.Ref.IsBuiltinKind("StatefulSet") || s.pvcTemplatesDifferFor(o.Ref.Name) {

@@ -67,7 +67,7 @@ type Payload struct {
 	// Peers are the clusters for which tokens are issued (credentials). The tokens are written directly to their Secret. Tokens for
 	// clusters outside the topology are always removed. For HookSecret and HookScripts, they are the clusters that get the object.
 	Peers []string `json:"peers,omitempty"`
-	// Release releases the partition, and TakeBack pins it again (partition).
+	// Release releases the partition, and Undo pins it again (partition).
 	Release bool `json:"release,omitempty"`
 	Undo    bool `json:"takeBack,omitempty"`
 	// DiscardVolume is set if the step is part of --discard-volume (replace, wait, probe).

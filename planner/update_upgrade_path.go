@@ -8,7 +8,7 @@ import (
 
 // upgradeVerdict is the result of checking an upgrade path. Its zero value allows the upgrade.
 type upgradeVerdict struct {
-	intermediate string // the version that must run first, from [kustomize.UpgradePath]
+	intermediate string // the version that must run first, from [profiles.UpgradePath]
 	unknown      bool   // the rules do not cover both versions, and name no intermediate one
 }
 

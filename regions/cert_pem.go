@@ -15,6 +15,10 @@ import (
 // ParseCertificates parses the certificates in PEM data. Other PEM blocks are an error, so that a stray private
 // key is never treated as public. So is a malformed block that most PEM parsers would silently skip.
 func ParseCertificates(data []byte) ([]*x509.Certificate, error) {
+	if texts.IsUTF16(data) {
+		return nil, errors.New("the data is encoded as UTF-16: save it as UTF-8")
+	}
+	data = bytes.ReplaceAll(data, []byte("\ufeff"), nil) // OpenSSL accepts the mark of UTF-8, and recorded topologies can have it
 	var out []*x509.Certificate
 	for from := 0; ; {
 		block, rest := pem.Decode(data[from:])

@@ -47,8 +47,8 @@ func TestParseCertificates(t *testing.T) {
 	}{
 		{"as openssl writes them", one + two, 2, ""},
 		{"with words between them", "subject=one\n" + one + "\nsubject=two\n" + two, 2, ""},
-		{"each with a BOM", "\ufeff" + one + "\ufeff" + two, 0, "line 1"},
-		{"in UTF-16", wide("\ufeff"), 0, "not PEM-encoded"},
+		{"each with a BOM", "\ufeff" + one + "\ufeff" + two, 2, ""},
+		{"in UTF-16", wide("\ufeff"), 0, "UTF-16"},
 		{"CRLF line endings", strings.ReplaceAll(one+two, "\n", "\r\n"), 2, ""},
 		{"joined in the middle", one + strings.TrimSuffix(two, "\n") + one, 0, "line " + strconv.Itoa(2*lines) + " contains the end"},
 		{"joined at the end", strings.TrimSuffix(one, "\n") + two, 0, "line " + strconv.Itoa(lines) + " contains the end"},

@@ -94,7 +94,8 @@ func (f CorefileSource) WithCorefile(corefile string) (string, error) {
 	if !ok {
 		return "", &SyntaxError{
 			Line: f.value.Line, Why: "cannot add quorate's DNS forwarding rule (the stub entry) to this " + CorefileKey +
-				" without changing other parts of the manifest. Rewrite the value as a YAML block scalar (`" + CorefileKey + ": |`)",
+				" without changing other parts of the manifest. Rewrite the value as a YAML block scalar (`" + CorefileKey + ": |`), " +
+				"with Unix or Windows line endings",
 		}
 	}
 	return out, nil
@@ -160,6 +161,7 @@ func nodesWithDescendants(nodes []*yaml.Node) []*yaml.Node {
 func replaceScalar(text string, value *yaml.Node, to string) (string, bool) {
 	lines := strings.SplitAfter(text, "\n")
 	switch {
+	case strings.ContainsAny(strings.ReplaceAll(text, "\r\n", ""), "\r\u0085\u2028\u2029"): // YAML counts them as line breaks
 	case value.Style == yaml.LiteralStyle && strings.TrimSpace(value.Value) != "":
 		return replaceBlockScalar(lines, value, to), true
 	case value.Style == yaml.DoubleQuotedStyle || value.Style == yaml.SingleQuotedStyle:

@@ -2,10 +2,12 @@ package stub
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
+	"gotest.tools/v3/assert"
 	"gotest.tools/v3/golden"
 )
 
@@ -96,4 +98,11 @@ func TestManifestErrors(t *testing.T) {
 	}
 	fmt.Fprintf(&output, "folded: %v\n", err)
 	golden.Assert(t, output.String(), "errors-manifest.golden")
+}
+
+func TestManifestWithCarriageReturnsIsNotEdited(t *testing.T) {
+	file, err := ParseCorefileSource("apiVersion: v1\rkind: ConfigMap\rdata:\r  Corefile: |\r    .:53 {\r    }\r", "")
+	assert.NilError(t, err)
+	_, err = file.WithCorefile(file.Corefile + "# more\n")
+	assert.Assert(t, errors.As(err, new(*SyntaxError)), err)
 }

@@ -46,7 +46,7 @@ type Members struct {
 	Checks *RemovalChecks `yaml:"checks"`
 	// Draining prints the draining members; Value matches each ID. After CancelRemoval, such a member needs a restart.
 	Draining *Hook `yaml:"draining"`
-	// ClusterNameFlag describes the cluster name flag, if any command needs it.
+	// ClusterName describes the cluster name flag, if any command needs it.
 	ClusterName *ClusterNameFlag `yaml:"clusterName"`
 	// RemoveTogether passes all removed members to PreRemove at once, so that no data moves to a member that is removed next.
 	RemoveTogether bool `yaml:"removeTogether"`

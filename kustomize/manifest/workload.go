@@ -116,7 +116,7 @@ func (w *Workload) checkStorageOverrides() []Finding {
 	return out
 }
 
-// checkFractionalSizes reports sizes that are not a whole number of bytes. The topology's own sizes are left to regions.Parse.
+// checkFractionalSizes reports sizes that are not a whole number of bytes. The topology's own sizes are left to load.Parse.
 func (w *Workload) checkFractionalSizes() []Finding {
 	var out []Finding
 	for _, v := range regions.VolumeTemplatesOf(w.statefulSet) {

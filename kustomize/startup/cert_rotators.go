@@ -12,14 +12,11 @@ import (
 	"quorate.dev/quorate/internal/profiles"
 )
 
-// CertRotatorWarning and CertRotatorRenewalHint are the parts of a message about ActiveRotators: the problem, and what to do after
-// deleting them.
-const (
-	CertRotatorWarning = "can reissue certificates that the other clusters do not accept, and then restarts every replica without " +
-		"checking the quorum"
-)
+// CertRotatorWarning is the problem with ActiveRotators.
+const CertRotatorWarning = "can reissue certificates that the other clusters do not accept, and then restarts every replica without " +
+	"checking the quorum"
 
-// RotatorNextSteps is printed instead of CertRotatorRenewalHint, as separate sentences after the command that deletes the CronJobs.
+// RotatorNextSteps follows the command that deletes the CronJobs.
 const RotatorNextSteps = "After deleting the CronJobs, you must renew the node and client certificates yourself. Do not run " +
 	"`helm upgrade` on the release again. See docs/guides/adopting.md"
 

@@ -15,7 +15,7 @@ const (
 )
 
 // stopWaitingForUnreachableCluster ends a wait for an unreachable cluster once a new plan would make progress in the others. If the user
-// has to start that plan (RunConfig.ByHand), the wait continues and its messages say so.
+// has to start that plan (RunConfig.IsContinuedManually), the wait continues and its messages say so.
 func (w waiter) stopWaitingForUnreachableCluster(ctx context.Context, until waitSpec) error {
 	if w.run.CanContinueWithout == nil {
 		return nil

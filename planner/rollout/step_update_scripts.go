@@ -294,7 +294,7 @@ func (s updateScriptsStep) restore(ctx context.Context, updates []scriptsUpdate,
 	}
 	if failed.previous != nil {
 		refusal.Hint = "the previous scripts are restored there, and no further cluster was changed. Correct the scripts or any patch of " +
-			"their ConfigMap, or keep using the previous version of quorate"
+			"their ConfigMap, and re-run the command"
 		if s.waitForFiles(ctx, failed, failed.previous.Files, func(context.Context, regions.ReplicaID) error { return nil }) != nil {
 			refusal.Hint += ". The pods may not have the restored files yet"
 		}

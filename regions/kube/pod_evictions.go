@@ -48,7 +48,7 @@ const (
 	holdConditionPrefix = "quorate.dev/BlockedBy"
 )
 
-// BlockEvictions is SetEvictionHold for a run.
+// BlockEvictions is SetEvictionBlock for a run.
 func (e evictionBlocker) BlockEvictions(ctx context.Context, scope Scope, now func() time.Time) (evicting []regions.ReplicaID, err error) {
 	return e.SetEvictionBlock(ctx, scope, drains.HolderRun, "a run is restarting a replica in another cluster", now)
 }

@@ -38,7 +38,7 @@ such as a computed default. Each problem is reported with its line number, its f
 |---|---|---|
 `
 
-// renderProblemsPage lists the problems in the order of [regions.ProblemCodes].
+// renderProblemsPage lists the problems in the order of [load.ProblemCodes].
 func renderProblemsPage() string {
 	var out strings.Builder
 	out.WriteString(pageHeader)

@@ -234,14 +234,15 @@ func TestHelmChartErrorsSuggestHelmTemplate(t *testing.T) {
 	}
 }
 
-// kustomize must not silently read only the first document of such a file.
-func TestUnreadableDocumentSeparatorsAreRejected(t *testing.T) {
+// kustomize must not silently read only a part of such a file.
+func TestPartlyReadableManifestsAreRejected(t *testing.T) {
 	const second = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: second}\n"
 	for _, file := range []string{"base/db.yaml", "extra/map.yaml"} {
 		first := validInputFiles(t)[file]
 		for name, text := range map[string]string{
 			"carriage returns":         strings.ReplaceAll(first+"---\n"+second, "\n", "\r"),
 			"a mark before a marker":   first + "\ufeff---\n" + second,
+			"a mark before a key":      strings.Replace(first, "metadata:", "\ufeffmetadata:", 1),
 			"a mark after a separator": first + "---\n\ufeff" + second,
 		} {
 			files := validInputFiles(t)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -55,7 +56,9 @@ func rejectSecrets(files map[string][]byte, d *session.Deployment) error {
 
 // describeSecret names the kind of secret in a file, or returns "".
 func describeSecret(data []byte) (secret string) {
-	if privateKeyPattern.Match(texts.Decode(data)) {
+	// A generator copies a file in any encoding, so look through the characters that would hide a secret from the patterns.
+	data = []byte(strings.NewReplacer("\x00", "", "\ufeff", "").Replace(string(texts.Decode(data))))
+	if privateKeyPattern.Match(data) {
 		return "a private key"
 	}
 	walkYAML(data, func(n *yaml.Node) {

@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/texts"
 )
 
 // candidate is a file, or one entry of an archive, after it has been read.
@@ -24,7 +26,7 @@ type candidate struct {
 	isDatabase bool
 	// wasConverted is true if it seems to have been copied as text.
 	wasConverted bool
-	isText       bool
+	isReadable   bool
 }
 
 func readCandidate(file File, content io.Reader, p profiles.Profile) (candidate, error) {
@@ -35,7 +37,7 @@ func readCandidate(file File, content io.Reader, p profiles.Profile) (candidate,
 	if err != nil {
 		return candidate{}, err
 	}
-	c := candidate{File: file, wasConverted: v.wasConverted(), isText: isText(v.head)}
+	c := candidate{File: file, wasConverted: v.wasConverted(), isReadable: isReadable(v.head)}
 	c.Info, err = v.Finish()
 	if c.damage, _ = errors.AsType[DamagedError](err); c.damage.Damage == NoChecksum {
 		c.Info, c.checksum = v.appendChecksum()
@@ -77,33 +79,34 @@ func selectEntry(ctx context.Context, archive candidate, p profiles.Profile, lim
 	return archive, nil
 }
 
-// possibleSnapshots also returns the entries that could be a snapshot in a format that quorate cannot read: binary ones, and others that
-// are named like a snapshot, such as an empty new.db or an encrypted new.db.asc beside old.db.
+// possibleSnapshots also returns the entries that could be a snapshot in a format that quorate cannot read, and empty ones that are named
+// like a snapshot.
 func possibleSnapshots(entries []candidate, dataFile string) []candidate {
-	const minSize = 256                         // excludes checksum files
+	const maxCompression = 1000
 	dataDir, _, _ := strings.Cut(dataFile, "/") // its other files, such as the write-ahead log, belong to the database file
+	databases, minSize := lists.Filter(entries, func(c candidate) bool { return c.isDatabase }), int64(256)
+	for _, c := range databases {
+		minSize = max(minSize, c.Size/maxCompression) // excludes signatures and certificates beside a large snapshot
+	}
 	return lists.Filter(entries, func(c candidate) bool {
-		name := path.Base(c.Entry)
-		isNamedAlike := slices.ContainsFunc(entries, func(other candidate) bool {
-			extension := path.Ext(other.Entry)
-			return other.isDatabase && extension != "" && strings.Contains(name+".", extension+".")
-		})
-		switch {
+		switch extension := path.Ext(c.Entry); {
 		case c.isDatabase:
 			return true
 		case c.damage.Damage == Empty:
-			return isNamedAlike
-		case c.damage.size <= minSize || strings.HasPrefix(name, "."): // macOS adds hidden binary files
+			return extension != "" && slices.ContainsFunc(databases, func(d candidate) bool { return path.Ext(d.Entry) == extension })
+		case strings.HasPrefix(path.Base(c.Entry), "."), strings.Contains("/"+c.Entry, "/"+dataDir+"/"): // macOS adds hidden files
 			return false
-		case strings.Contains("/"+c.Entry, "/"+dataDir+"/"):
-			return isNamedAlike
 		}
-		return !c.isText || isNamedAlike
+		return !c.isReadable && c.damage.size > minSize
 	})
 }
 
-// isText tolerates a character that is cut off at the end of the head.
-func isText(head []byte) bool {
-	head = head[:min(len(head), headSize)]
-	return !bytes.Contains(head, []byte{0}) && len(bytes.ToValidUTF8(head, nil)) > len(head)-utf8.UTFMax
+// encodedPattern matches two lines of base64 or hexadecimal digits, or a single longer one.
+var encodedPattern = regexp.MustCompile(`[A-Za-z0-9+/]{60}[A-Za-z0-9+/\r\n]{80}`)
+
+// isReadable reports whether a file starts with text for people, such as a log, instead of binary or encoded data.
+func isReadable(head []byte) bool {
+	head = texts.Decode(head[:min(len(head), headSize)])
+	isText := !bytes.Contains(head, []byte{0}) && len(bytes.ToValidUTF8(head, nil)) > len(head)-utf8.UTFMax // the end may be cut off
+	return isText && !encodedPattern.Match(head)
 }
