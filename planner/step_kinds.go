@@ -171,8 +171,10 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 		Kind: KindRecreatePod, requirements: []payloadRequirement{requirePool, requireTargets}, Replicas: EffectRestarts,
 		HistoryChange: regions.ChangeRepaired,
 	},
-	{Kind: KindRestart, requirements: []payloadRequirement{requireOneTarget}, Replicas: EffectRestarts, KeepsTemplate: true,
-		HasNamedTargets: true},
+	{
+		Kind: KindRestart, requirements: []payloadRequirement{requireOneTarget}, Replicas: EffectRestarts, KeepsTemplate: true,
+		HasNamedTargets: true,
+	},
 	{
 		Kind: KindRestartServer, requirements: []payloadRequirement{requireOneTarget}, Replicas: EffectRestarts,
 		HistoryChange: regions.ChangeConfiguration,
@@ -199,8 +201,10 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindPrune, requirements: []payloadRequirement{requireObjects}, DeletesObjects: true, Undo: undoTopologyChange},
 	{Kind: KindHook, Hook: HookClusterID},
 	{Kind: KindHook, Hook: HookAcceptID, KeepsTemplate: true, Everywhere: true, HistoryChange: regions.ChangeDatabaseID},
-	{Kind: KindHook, Hook: HookReplication, ManagesDatabase: true, UnboundedWork: "data replication",
-		settingChanges: replicationSettingChange},
+	{
+		Kind: KindHook, Hook: HookReplication, ManagesDatabase: true, UnboundedWork: "data replication",
+		settingChanges: replicationSettingChange,
+	},
 	{Kind: KindHook, Hook: HookPlacement, ManagesDatabase: true, UnboundedWork: "data replication"},
 	{Kind: KindHook, Hook: HookReload, requirements: []payloadRequirement{requireTargets}, IsAuxiliary: true},
 	{Kind: KindHook, Hook: HookCertificates, HistoryChange: regions.ChangeCertificates},
@@ -390,8 +394,10 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindDetachVolumes, KeepsTemplate: true, MovesVolumes: true, RBACMode: "restore"},
 	{Kind: KindAttachVolumes, MovesVolumes: true, RBACMode: "restore"},
 	{Kind: KindResetLock, KeepsTemplate: true, Everywhere: true},
-	{Kind: KindCreateLoadBalancers, matches: func(p Payload) bool { return len(p.Targets) > 0 },
-		UnboundedWork: "load balancer provisioning"},
+	{
+		Kind: KindCreateLoadBalancers, matches: func(p Payload) bool { return len(p.Targets) > 0 },
+		UnboundedWork: "load balancer provisioning",
+	},
 	{Kind: KindCreateLoadBalancers},
 	{
 		Kind: KindUpdateLoadBalancer, requirements: []payloadRequirement{requireOneTarget}, Reroutes: true, UpdatesLoadBalancer: true,

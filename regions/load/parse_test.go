@@ -35,10 +35,14 @@ func TestValidTopologies(t *testing.T) {
 		want      regions.Survive
 		remaining []string // codes of warnings and notes
 	}{
-		{"bank.yaml", regions.Survive{Failure: regions.FailureRegion, Voters: 5, WhileUpdating: regions.FailureZone,
-			Model: regions.ModelRanges}, nil},
-		{"smallest.yaml", regions.Survive{Failure: regions.FailureZone, Voters: 3, WhileUpdating: regions.FailureNone,
-			Model: regions.ModelRanges}, []string{
+		{"bank.yaml", regions.Survive{
+			Failure: regions.FailureRegion, Voters: 5, WhileUpdating: regions.FailureZone,
+			Model: regions.ModelRanges,
+		}, nil},
+		{"smallest.yaml", regions.Survive{
+			Failure: regions.FailureZone, Voters: 3, WhileUpdating: regions.FailureNone,
+			Model: regions.ModelRanges,
+		}, []string{
 			codeSurvivalGoalDefaulted,
 			codeSurvivalGoalDefaulted,
 		}},
@@ -57,8 +61,10 @@ func TestValidTopologies(t *testing.T) {
 			regions.Survive{Failure: regions.FailureZone, Voters: 7, WhileUpdating: regions.FailureNode, Model: regions.ModelQuorumGroup},
 			[]string{codeSurvivalGoalDefaulted, codePoolsShareQuorum},
 		},
-		{"one-each.yaml", regions.Survive{Failure: regions.FailureRegion, Voters: 3, WhileUpdating: regions.FailureNone,
-			Model: regions.ModelQuorumGroup}, nil},
+		{"one-each.yaml", regions.Survive{
+			Failure: regions.FailureRegion, Voters: 3, WhileUpdating: regions.FailureNone,
+			Model: regions.ModelQuorumGroup,
+		}, nil},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -78,8 +78,10 @@ func TestSystemRangesWarnWithoutChangingTheGoal(t *testing.T) {
 			regions.Survive{Failure: regions.FailureRegion, Voters: 3, WhileUpdating: regions.FailureNone, Model: regions.ModelRanges},
 			nil,
 		},
-		{"{}", "", threeByThreeShape(), regions.Survive{Failure: regions.FailureRegion, Voters: 5, WhileUpdating: regions.FailureZone,
-			Model: regions.ModelRanges}, nil},
+		{"{}", "", threeByThreeShape(), regions.Survive{
+			Failure: regions.FailureRegion, Voters: 5, WhileUpdating: regions.FailureZone,
+			Model: regions.ModelRanges,
+		}, nil},
 	} {
 		topology, problems := Parse([]byte(cockroachTopologyYAML(tt.survive+tt.extra, tt.layout)), "")
 		var paths []string

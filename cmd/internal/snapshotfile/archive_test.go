@@ -107,8 +107,10 @@ func TestUnusableArchivesAreRefused(t *testing.T) {
 		{tarred("old", valid, "member/snap/db", databaseFile()), errSeveralSnapshots},
 		{tarred("old", valid, "new.zip", zipped("new", valid, "README", "")), errSeveralSnapshots},
 		{tarred("old", valid, "new", "\x28\xb5\x2f\xfd"+large[:300]), errSeveralSnapshots},
-		{tarred("old.db", valid, "new.asc", "-----BEGIN PGP MESSAGE-----\n\n"+strings.Repeat(strings.Repeat("Ab+/", 16)+"\n", 9)),
-			errSeveralSnapshots},
+		{
+			tarred("old.db", valid, "new.asc", "-----BEGIN PGP MESSAGE-----\n\n"+strings.Repeat(strings.Repeat("Ab+/", 16)+"\n", 9)),
+			errSeveralSnapshots,
+		},
 		{tarred("old.db", valid, "new.db", ""), errSeveralSnapshots},
 		{tarred("old", valid) + tarred("new", valid), errTrailingData},
 		{strings.TrimSuffix(tarred("old", valid), large[:1024]), io.ErrUnexpectedEOF},
