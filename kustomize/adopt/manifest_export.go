@@ -42,6 +42,9 @@ func exportManifest(live map[string]any) map[string]any {
 			delete(m, k)
 		}
 		maps.DeleteFunc(m, isPlatformAnnotation)
+		if nestedString(o, "kind") == "StatefulSet" {
+			dropDeletionProtection(m)
+		}
 		if len(m) > 0 {
 			metadata[key] = m
 		}
@@ -57,6 +60,20 @@ func exportManifest(live map[string]any) map[string]any {
 		dropGeneratedPullSecrets(o)
 	}
 	return o
+}
+
+// dropDeletionProtection removes what rendering adds, so that adopting a second time writes the same files.
+func dropDeletionProtection(annotations map[string]any) {
+	for key, rendered := range regions.DeletionProtection() {
+		value, _ := annotations[key].(string)
+		own := slices.DeleteFunc(strings.Split(value, ","), func(option string) bool {
+			return option == "" || slices.Contains(strings.Split(rendered, ","), option)
+		})
+		delete(annotations, key)
+		if len(own) > 0 {
+			annotations[key] = strings.Join(own, ",")
+		}
+	}
 }
 
 // dropGeneratedPullSecrets removes the Secrets that OpenShift generates for its internal registry.

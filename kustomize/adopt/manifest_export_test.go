@@ -5,6 +5,8 @@ import (
 
 	"gotest.tools/v3/assert"
 	"sigs.k8s.io/yaml"
+
+	"quorate.dev/quorate/regions"
 )
 
 func TestExportOmitsPlatformFields(t *testing.T) {
@@ -26,4 +28,16 @@ func TestExportOmitsPlatformFields(t *testing.T) {
 		assert.NilError(t, yaml.Unmarshal([]byte(want), &after))
 		assert.DeepEqual(t, exportManifest(before), after)
 	}
+}
+
+func TestExportIsTheSameAfterAdoption(t *testing.T) {
+	t.Parallel()
+	export := func(annotations map[string]any) map[string]any {
+		return exportManifest(map[string]any{"kind": "StatefulSet", "metadata": map[string]any{"name": "db", "annotations": annotations}})
+	}
+	assert.DeepEqual(t, export(nil),
+		export(map[string]any{regions.ArgoCDSyncOptions: "Delete=false,Prune=false", regions.FluxPrune: "disabled"}))
+	own := export(map[string]any{regions.ArgoCDSyncOptions: "Replace=true,Delete=false,Prune=false", regions.FluxPrune: "enabled"})
+	assert.DeepEqual(t, nestedMap(own, "metadata", "annotations"),
+		map[string]any{regions.ArgoCDSyncOptions: "Replace=true", regions.FluxPrune: "enabled"})
 }
