@@ -488,6 +488,7 @@ tests:
           - {value: 1, labels: '{alertname="QuorateClusterUnreachable", deployment="bank", quorate_cluster="euw1"}'}
 
   - name: a node is lost
+    interval: 1m
     input_series:
       - series: quorate_replica_node_lost_timestamp_seconds{quorate_deployment="bank", quorate_cluster="use1", quorate_replica="bank-0", node_name="n1"}
         values: 60x10

@@ -17,7 +17,7 @@ from unittest import mock
 
 INTERNAL = pathlib.Path(__file__).resolve().parents[3]
 SCRIPTS = INTERNAL / "profiles/postgres/base"
-PROTOCOL = json.loads((INTERNAL / "archive/testdata/protocol.json").read_text())
+PROTOCOL = json.loads((INTERNAL.parent / "planner/database/archive/testdata/protocol.json").read_text())
 GENERATION, SETTINGS = PROTOCOL["generation"], PROTOCOL["configuration"]["archive"]
 NAME, STANDBY, OTHER = "db-0.eu1", "db-0.us1", "db-0.ap1"
 EPOCH = 1772323200  # 2026-03-01T00:00:00Z; the tests give times in seconds after it
