@@ -52,7 +52,7 @@ func quorumEvidence(ps *planState, p *Plan, s Step) []evidence.Kind {
 
 // refuseQuorumLoss refuses a step that would lose quorum. Unless it is a planned outage, it must also meet survive.whileUpdating.
 // The repair of a sick replica need not, and is left to refuseNeededReplicas.
-func refuseQuorumLoss(_ *planState, b *planBuilder, steps []Step) {
+func refuseQuorumLoss(ps *planState, b *planBuilder, steps []Step) {
 	// If the membership change is refused, the goal would be evaluated for replicas that will never exist.
 	moot := slices.ContainsFunc(b.plan.Refusals, func(r Refusal) bool { return r.Code == codeMembersChanged })
 	if moot || b.plan.Lifecycle().IsNew() || b.running != nil && b.running.RestoresService {
@@ -73,7 +73,7 @@ func refuseQuorumLoss(_ *planState, b *planBuilder, steps []Step) {
 		if reason := b.plan.DisruptionViolation(tolerance); reason != "" {
 			b.addRefusal(Refusal{
 				Code: codeBreaksGoal, Cluster: s.Cluster, Step: s.ID,
-				Message: s.Summary + ": " + reason + at.describeWeakestRule(), Hint: at.survivalGoalHint(s, tolerance),
+				Message: s.Summary + ": " + reason + at.describeWeakestRule(), Hint: at.survivalGoalHint(ps, s, tolerance),
 			})
 		}
 	}

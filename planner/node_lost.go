@@ -30,6 +30,18 @@ func LostNodeHint(t *regions.Topology, id regions.ReplicaID, n *regions.LostNode
 	return "wait a minute for Kubernetes to delete the pod and recreate it on another node. See " + lostNodeRunbook
 }
 
+// lostNodeHint returns the next step for the first of the replicas that no `quorate apply` can start because its node is lost, or "".
+func (ps *planState) lostNodeHint(down []regions.ReplicaID) string {
+	for _, id := range down {
+		if c := ps.findCluster(id.Cluster); c != nil {
+			if node := regions.FindLostNode(c.state, id); node.NeedsUser() {
+				return LostNodeHint(ps.Topology, id, node)
+			}
+		}
+	}
+	return ""
+}
+
 // refuseLostNodes refuses a plan that would wait for a pod on a lost node, unless it first starts another replica, which the database may
 // need. The engine then stops at the wait.
 func refuseLostNodes(ps *planState, b *planBuilder, steps []Step) {

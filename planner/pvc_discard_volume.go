@@ -57,7 +57,7 @@ func restartWithEmptyVolume(ps *planState, b *planBuilder) {
 		b.members.Layout.Model != regions.ModelNone {
 		b.addRefusal(Refusal{
 			Code: "breaks-promise", Cluster: s.name, Step: step.ID, Message: step.Summary + ": " + reason + b.describeWeakestRule(),
-			Hint: b.survivalGoalHint(step, *step.FaultTolerance),
+			Hint: b.survivalGoalHint(ps, step, *step.FaultTolerance),
 		})
 	}
 	b.chainDisruption(step)

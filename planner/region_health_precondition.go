@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -77,7 +78,7 @@ func (c healthPrecondition) refuseUnlessMet(ps *planState, b *planBuilder) {
 		b.addRefusal(Refusal{
 			Code: "replicas-down", Message: c.action + " requires a fully healthy deployment, but these replicas are down: " +
 				strings.Join(down, ", "),
-			Hint: "recover these replicas first: quorate apply",
+			Hint: cmp.Or(ps.lostNodeHint(b.downReplicas()), "recover these replicas first: quorate apply"),
 		})
 	}
 }

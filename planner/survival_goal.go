@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -116,17 +117,17 @@ func (b *planBuilder) checkSurvivalGoal(s Step) bool {
 	return false
 }
 
-func (b *planBuilder) survivalGoalHint(s Step, e regions.FaultTolerance) string {
+func (b *planBuilder) survivalGoalHint(ps *planState, s Step, e regions.FaultTolerance) string {
 	limiting, isLimited := b.members.Layout.WeakestRule()
 	weakest, found := b.members.Layout.Baseline().WeakestRule()
 	others := lists.Difference(b.plan.Down, s.Disrupts)
-	down := lists.Map(lists.Filter(others, func(id regions.ReplicaID) bool { return b.members.Down[id] }), regions.ReplicaID.String)
+	down := lists.Filter(others, func(id regions.ReplicaID) bool { return b.members.Down[id] })
 	switch {
 	case isLimited && e.LimitedBy != "" && (e.IsLimitedBelow(b.plan.Goal.WhileUpdating) || !e.HasQuorum()):
 		return "restore any replicas that are down, lower rollout.maxUnavailable, or " + limitingRuleHint(b.members.Layout, limiting)
 	case len(down) > 0:
-		return "recover the replicas that are down first (" + strings.Join(down, ", ") + "): `quorate apply` starts them, or says " +
-			"what they need. Alternatively, lower survive.whileUpdating in the topology"
+		return cmp.Or(ps.lostNodeHint(down), "recover the replicas that are down first ("+joinIDs(down)+"): `quorate apply` starts "+
+			"them, or says what they need. Alternatively, lower survive.whileUpdating in the topology")
 	case !e.HasQuorum():
 		return "add replicas or regions, and wait for them to become ready before restarting this replica"
 	case found && weakest.Placement != nil:
