@@ -27,6 +27,8 @@ type hazard struct {
 	impossible func(hazardScene) string
 	// waits is set if the engine waits for the hazard to pass, so that a new plan need not be refused.
 	waits bool
+	// isReal is set if the hazard changes the deployment, and not only what a run observes.
+	isReal bool
 }
 
 // hazardScene is a planned run, and the means to change what it observes.
@@ -331,19 +333,8 @@ func hazardsByCheck() map[string]hazard {
 			impossible: func(s hazardScene) string { return unless(s.needs(evidence.DataSizes), "the quota is not lowered") },
 		},
 		"lost-node": {
-			introduce: func(s hazardScene) {
-				id := s.disruptedHealthyReplicas()[0]
-				s.editState(func(state *regions.ClusterState) {
-					state.Pods, state.Nodes = slices.Clone(state.Pods), slices.Clone(state.Nodes)
-					for i, pod := range state.Pods {
-						if pod.ID == id {
-							state.Pods[i].Ready = false
-							at := slices.IndexFunc(state.Nodes, func(n regions.NodeState) bool { return n.Name == pod.Node })
-							state.Nodes[at].Ready = false
-						}
-					}
-				})
-			},
+			introduce: func(s hazardScene) { s.sim.loseNode(s.disruptedHealthyReplicas()[0], false) },
+			isReal:    true,
 			impossible: func(s hazardScene) string {
 				first := slices.IndexFunc(s.protectedSteps(), func(step planner.Step) bool { return !step.Traits().IsHealthCheck })
 				return cmp.Or(withoutDisruption(s), unless(len(s.plan.Down) == 0 && first >= 0 && s.protectedSteps()[first].Disruptive() &&

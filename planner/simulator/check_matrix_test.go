@@ -271,7 +271,7 @@ func (f *testSimulator) runTrial(k commandCase, trial checkTrial, h hazard, dete
 	}
 	detected.add(trial.check)
 	stopped, isCheck := errors.AsType[*rollout.CheckError](err)
-	return isCheck && stopped.Unchanged || len(s.events) == 0
+	return !h.isReal && (isCheck && stopped.Unchanged || len(s.events) == 0)
 }
 
 // forbiddenSteps returns the IDs of the steps that must not run in a trial. Harmless ones may precede them, and so may those that restore
@@ -317,8 +317,9 @@ func (s hazardScene) assertFreshPlanIsStopped(trial checkTrial, h hazard) {
 		!slices.ContainsFunc(fresh.Steps, planner.Step.Disruptive) {
 		return // a terminating PVC is not expanded, so no restart is needed
 	}
-	if trial.check == "backup" && fresh.DefaultsDeferredBy() != "" {
-		return // a missing backup defers the restart for a changed default
+	if slices.Contains([]string{"backup", "lost-node"}, trial.check) && fresh.DefaultsDeferredBy() != "" &&
+		!slices.ContainsFunc(fresh.Steps, planner.Step.Disruptive) {
+		return // a missing backup, or a member that is down, defers the restart for a changed default
 	}
 	isOptional := func(step planner.Step) bool { return step.Kind == planner.KindSwitchover && !step.Payload.IsRequested }
 	if protected := s.protectedSteps(); len(protected) == 1 && isOptional(protected[0]) && !slices.ContainsFunc(fresh.Steps, isOptional) {
