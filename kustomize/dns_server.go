@@ -17,6 +17,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/load"
 )
@@ -91,6 +92,14 @@ func renderDNSServer(files map[string][]byte, dir string, t *regions.Topology, c
 // shedPluginSince is the first CoreDNS release with the plugin shed. Earlier ones exit if the Corefile names it.
 const shedPluginSince = "v1.14.7"
 
+// hasShedPlugin assumes the plugin in an image without a version tag only if the topology has asked for the limits.
+func hasShedPlugin(config regions.InClusterServe) bool {
+	if profiles.ImageVersion(config.Forwarder) == "" {
+		return config.ForwarderLimits == regions.ForwarderLimitsEnabled
+	}
+	return imageVersionAtLeast(shedPluginSince, config.Forwarder)
+}
+
 // servedTopology returns the topology that the DNS servers read, in canonical form.
 func servedTopology(t *regions.Topology) ([]byte, error) {
 	served := *t.WithCustomizations("", nil) // the DNS server needs no patches or components
@@ -129,8 +138,7 @@ func newDNSServerValues(shared templateValues, t *regions.Topology, c regions.Cl
 		Component:  regions.DNSServerComponent,
 		PodAccount: regions.DNSServerPodAccount(t.Metadata.Name), PriorityClass: config.PriorityClassName, APIPorts: apiServerPorts(t),
 		Image: config.Image, Forwarder: config.Forwarder, Limited: t.HasForwarderLimits(c.Name),
-		Sheds: t.HasForwarderLimits(c.Name) &&
-			(VersionOf(config.Forwarder) == "" || imageVersionAtLeast(shedPluginSince, config.Forwarder)),
+		Sheds: t.HasForwarderLimits(c.Name) && hasShedPlugin(*config),
 		DNSServers:  c.DNSServers,
 		ClientCIDRs: slices.Concat(c.PodCIDRs, c.NodeCIDRs), Services: services,
 		Port: regions.DNSServerPort, DNSPort: forwarderDNSPort, HealthPort: dnsServerHealthPort,

@@ -312,11 +312,13 @@ func TestForwarderLimits(t *testing.T) {
 }
 
 func TestDefaultForwarderLimitsNameNoMissingPlugin(t *testing.T) {
-	top := mustParseTopology(t, "inside")
-	top.InClusterDNSServer().Forwarder = "example.com/forwarder:v1.12.1"
-	r := mustRender(t, top)
-	corefile := string(r.Files[r.Overlays[0].NameServerDir()+"/Corefile"])
-	if strings.Contains(corefile, "shed") || strings.Count(corefile, "max_concurrent 1000") != 2 {
-		t.Error(corefile)
+	for _, tag := range []string{"v1.12.1", "stable"} {
+		top := mustParseTopology(t, "inside")
+		top.InClusterDNSServer().Forwarder = "example.com/forwarder:" + tag
+		r := mustRender(t, top)
+		corefile := string(r.Files[r.Overlays[0].NameServerDir()+"/Corefile"])
+		if strings.Contains(corefile, "shed") || strings.Count(corefile, "max_concurrent 1000") != 2 {
+			t.Error(tag, corefile)
+		}
 	}
 }
