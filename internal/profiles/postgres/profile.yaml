@@ -22,7 +22,7 @@ topology:
   revision: 2 # a topology may name 1 or 2, which do not differ
   podDefaults:
     - setting: profileRevision
-      marker: '"path":"/health"'
+      marker: '"path":"/health","port":"patroni"'
       reason: standbys stay ready without a primary, the server drops dead clients, and archiving, backups and restores are parallel
 
 layout:
