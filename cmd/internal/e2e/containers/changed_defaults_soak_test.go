@@ -173,3 +173,26 @@ func TestChangedDefaultsAfterSync(t *testing.T) {
 	d.expectOnlyTheseTerminated(before, "us1/"+d.firstPodName())
 	d.expectNewDefaults(c)
 }
+
+// One apply updates the scripts, the configuration and the pod template, and brings the fixes that need a restart.
+func TestChangedDefaultsOfPostgres(t *testing.T) {
+	d := newPostgresDeployment(t, "minimal")
+	released := d.asCommit(lastReleaseWithStaticDefault)
+	released.install()
+	d.connectionString = released.connectionString
+	c := d.startClient("application")
+	settings := lists.Map(d.mustPlan().Defaults, func(c planner.ChangedDefault) string { return c.Setting })
+	assert.Assert(t, slices.Contains(settings, "profileRevision"), "%v", settings)
+
+	c.beginPhase("the new defaults")
+	created := lists.Map(clusterNames, d.watchCreatedMembers)
+	d.applyRestartingEachOnce(d, "partition")
+	for i, cluster := range clusterNames {
+		assert.Equal(t, len(created[i]()), 1, cluster)
+	}
+	d.waitForDiagnosis("no restart is pending", diagnosedStatus.isWellAndRestarted)
+	d.mustRunInPod("us1", "patronictl show-config | grep -x 'ttl: 20'")
+	d.expectSetting("client_connection_check_interval", "10s")
+	assert.Equal(t, len(d.mustPlan().Defaults), 0)
+	expectNoLostCommit(c)
+}
