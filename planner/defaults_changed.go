@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/load"
 )
 
 // ChangedDefault is an omitted setting whose default the running deployment lacks.
@@ -27,6 +28,17 @@ type ChangedDefault struct {
 // DefaultsDeferredBy returns why the plan defers the restart for changed defaults, or "".
 func (p *Plan) DefaultsDeferredBy() string {
 	return cmp.Or(lists.Map(p.Defaults, func(d ChangedDefault) string { return d.Deferred })...)
+}
+
+// DefaultsObstacle is DefaultsDeferredBy for a plan whose pod templates have all defaults. A refusal that the defaults can have caused
+// defers them too, so that they block no other change. If it has another cause, the plan without them is refused as well.
+func (p *Plan) DefaultsObstacle() string {
+	causes := []string{codeBreaksGoal, load.CodeInvalidArgument, load.CodeFlagAndVariable}
+	at := slices.IndexFunc(p.Refusals, func(r Refusal) bool { return slices.Contains(causes, r.Code) })
+	if at < 0 || !slices.ContainsFunc(p.Defaults, func(d ChangedDefault) bool { return d.Restart }) {
+		return p.DefaultsDeferredBy()
+	}
+	return cmp.Or(p.DefaultsDeferredBy(), "it would be refused: "+p.Refusals[at].Message)
 }
 
 // pendingPodDefaults returns the defaults that the desired pod template has, and that a member or a live template lacks.
@@ -48,7 +60,20 @@ func (ps *planState) podDefaultsObstacle() string {
 	if len(ps.pendingPodDefaults()) == 0 {
 		return ""
 	}
-	return cmp.Or(ps.upgradeRestartObstacle(), ps.dataChecksObstacle())
+	return cmp.Or(ps.upgradeRestartObstacle(), ps.templateObstacle())
+}
+
+// templateObstacle returns why a member must not start with the pending defaults, whatever else the plan changes, or "".
+func (ps *planState) templateObstacle() string {
+	for _, d := range ps.pendingPodDefaults() {
+		if d.Since != "" && ps.Topology.HasImageWithoutVersion() {
+			return "`" + d.Setting + "` needs " + d.Since + ", but the image has no version tag. Add the tag, or set the field"
+		}
+		if d.Setting == regions.SettingMembership && ps.ShiftedPatch != "" {
+			return ps.ShiftedPatch + " selects a flag or variable by an index that `membership` moves. Check it, and set the field"
+		}
+	}
+	return ps.dataChecksObstacle()
 }
 
 func (ps *planState) dataChecksObstacle() string {
@@ -61,9 +86,9 @@ func (ps *planState) dataChecksObstacle() string {
 }
 
 // deferUpdatesForDefaults covers live pod templates that have the defaults already, after a GitOps sync or an interrupted run. If they also
-// have a change of the user's, which may be what repairs the database, only data checks that could stop all writes defer it.
+// have a change of the user's, which may be what repairs the database, only a templateObstacle defers it.
 func deferUpdatesForDefaults(ps *planState, b *planBuilder) {
-	b.updatesDeferredBy = ps.dataChecksObstacle()
+	b.updatesDeferredBy = ps.templateObstacle()
 	if LacksPodDefaults(ps.Input) || ps.changesOnlyDefaults() {
 		b.updatesDeferredBy = ps.podDefaultsObstacle()
 	}

@@ -65,6 +65,8 @@ type Input struct {
 	KeepsDefaults bool
 	// DefaultsDeferredBy is why an apply leaves the pod templates with the values in Topology.Installed.
 	DefaultsDeferredBy string
+	// ShiftedPatch is the topology's entry, such as spec.patches[0], that has the problem patch-index-shifted, if any.
+	ShiftedPatch string
 	// EarlierDigests are the topology's RollbackDigest with each of its EarlierValues, if the deployment lacks a default.
 	EarlierDigests []string
 	// ExpectNodes allows restarting replicas that no existing node could schedule.

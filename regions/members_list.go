@@ -21,7 +21,7 @@ func (t *Topology) UsesMemberList() bool {
 // HasDynamicMembership reports whether the member list comes from a ConfigMap that runs write, so that members can be added and removed.
 func (t *Topology) HasDynamicMembership() bool {
 	facts := t.ProfileFacts()
-	return facts.Members.InitialListFlag != "" && (t.Spec.Membership == MembershipDynamic || t.usesPodDefault(SettingMembership)) ||
+	return facts.Members.InitialListFlag != "" && (t.Spec.Membership == MembershipDynamic || t.UsesPodDefault(SettingMembership)) ||
 		facts.Members.StartupState
 }
 

@@ -63,14 +63,20 @@ func (t *Topology) hasImageBefore(version string) bool {
 	})
 }
 
-func (t *Topology) usesPodDefault(setting string) bool {
+// HasImageWithoutVersion reports whether the tag of a cluster's image is not a version.
+func (t *Topology) HasImageWithoutVersion() bool {
+	return slices.ContainsFunc(t.OrderedClusters(), func(c Cluster) bool { return profiles.ImageVersion(t.ImageOf(c)) == "" })
+}
+
+// UsesPodDefault reports whether the pod template has the default of an omitted setting.
+func (t *Topology) UsesPodDefault(setting string) bool {
 	isSetting := func(d profiles.PodDefault) bool { return d.Setting == setting }
 	return !t.KeepsInstalled(setting) && slices.ContainsFunc(t.PodDefaults(), isSetting)
 }
 
 // HasDataChecks reports whether the replicas compare their data.
 func (t *Topology) HasDataChecks() bool {
-	return t.Spec.DataChecks == DataChecksEnabled || t.usesPodDefault(SettingDataChecks)
+	return t.Spec.DataChecks == DataChecksEnabled || t.UsesPodDefault(SettingDataChecks)
 }
 
 // HasForwarderLimits reports whether the forwarder of a cluster's DNS server limits its concurrent queries.

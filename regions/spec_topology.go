@@ -116,7 +116,7 @@ type Spec struct {
 	// triggers a rolling restart.
 	Membership string `yaml:"membership,omitempty" json:"membership,omitempty"`
 	// ScaleInProtection protects against accidental scale-down: a plan that removes replicas or clusters only runs if you name the
-	// clusters with --allow-removal. The setting is stored in the clusters, so a change to disabled takes effect from the next run.
+	// clusters with --allow-removal. The setting is stored in the clusters, so the run that disables it is still protected.
 	// Default: enabled.
 	ScaleInProtection string `yaml:"scaleInProtection,omitempty" json:"scaleInProtection,omitempty"`
 	// Spread enables multi-region expansion for your own manifests: quorate configures the replicas with their names in the DNS zone,

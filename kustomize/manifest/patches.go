@@ -58,7 +58,8 @@ func CheckPatchTargets(t *regions.Topology, c regions.Cluster, file []byte, obje
 	for _, patch := range parseJSONPatches(file) {
 		for _, sts := range objects {
 			if regions.IsKind(sts, "StatefulSet") {
-				out = append(out, NewWorkload(t, c, sts, objects).checkPatchTarget(patch)...)
+				w := NewWorkload(t, c, sts, objects)
+				out = slices.Concat(out, w.checkPatchTarget(patch), w.checkShiftedIndexes(t, patch))
 			}
 		}
 	}
@@ -94,6 +95,30 @@ func (w *Workload) checkPatchTarget(patch []jsonPatchOperation) []Finding {
 		out = append(out, w.newFinding(load.CodePatchTargetsSidecar, op.Path, hint,
 			"the patch of containers/%s/%s changes container %v, not the database container %s", index, field,
 			valueAtPointer(containers[at], "name"), w.database.Name))
+	}
+	return out
+}
+
+var listEntryPattern = regexp.MustCompile(`^` + containersPath + `\d+/(command|env)/[1-9]\d*`)
+
+// checkShiftedIndexes reports operations that may have been written for the static member list, whose flags are variables by default.
+// Inserting an entry is harmless, and a test operation would fail.
+func (w *Workload) checkShiftedIndexes(t *regions.Topology, patch []jsonPatchOperation) (out []Finding) {
+	if !t.UsesPodDefault(regions.SettingMembership) {
+		return nil
+	}
+	tested := map[string]bool{}
+	for _, op := range patch {
+		entry := listEntryPattern.FindString(op.Path)
+		switch {
+		case op.Op == "test":
+			tested[entry] = true
+		case entry != "" && !tested[entry] && (op.Op != "add" || op.Path != entry):
+			out = append(out, w.newFinding(load.CodePatchIndexShifted, op.Path,
+				"check the result with `quorate render`, and then set `membership: dynamic`. If the index is for the static member list, "+
+					"correct it first, or set `membership: static`",
+				"the entry at %s depends on spec.membership, whose default has changed to dynamic", op.Path))
+		}
 	}
 	return out
 }

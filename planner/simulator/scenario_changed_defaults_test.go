@@ -19,14 +19,14 @@ func minimalEtcd() testTopology {
 	return etcdTopology(etcdImageV1).withEdit(func(t *regions.Topology) { t.Spec.Membership = "" })
 }
 
-func previousEtcdDefaults() regions.InstalledValues {
-	return regions.InstalledValues{regions.SettingMembership: "static", regions.SettingDataChecks: "disabled"}
+func (w testTopology) withPreviousDefaults() testTopology {
+	return w.withEdit(func(t *regions.Topology) { t.Installed = planner.EarlierValues(t)[0] })
 }
 
 // installWithPreviousDefaults installs the real manifests as a release with other defaults did, and commits a write.
 func installWithPreviousDefaults(f *testSimulator) {
 	f.rendersOverlays = true
-	f.mustApply(minimalEtcd().withEdit(func(t *regions.Topology) { t.Installed = previousEtcdDefaults() }), "install")
+	f.mustApply(minimalEtcd().withPreviousDefaults(), "install")
 	f.mutateLocked(func() { assert.Check(f.t, f.asEtcd().putKey("before")) })
 }
 
@@ -34,15 +34,15 @@ func installWithPreviousDefaults(f *testSimulator) {
 func (f *testSimulator) prepareWithInstalledValues(w testTopology, id string, keeps bool) *preparedRun {
 	in := f.observeInput(w, id)
 	in.KeepsDefaults = keeps
-	earlier := f.observeInput(w.withEdit(func(t *regions.Topology) { t.Installed = previousEtcdDefaults() }), id)
+	earlier := f.observeInput(w.withPreviousDefaults(), id)
 	in.EarlierDigests = []string{planner.RollbackDigest(earlier.Topology, earlier.Desired)}
 	in, plan := PlanWithEvidence(context.Background(), f.Simulator, in, planner.Build)
-	values := planner.InstalledValues(in, plan.DefaultsDeferredBy() != "")
+	values := planner.InstalledValues(in, plan.DefaultsObstacle() != "")
 	if len(values) == 0 {
 		return f.preparePlan(in, plan, id)
 	}
 	in = f.observeInput(w.withEdit(func(t *regions.Topology) { t.Installed = values }), id)
-	in.KeepsDefaults, in.DefaultsDeferredBy = keeps, plan.DefaultsDeferredBy()
+	in.KeepsDefaults, in.DefaultsDeferredBy = keeps, plan.DefaultsObstacle()
 	return f.prepareWithEvidence(in, id, planner.Build)
 }
 
@@ -76,6 +76,30 @@ func changedDefaultsCase() commandCase {
 	}
 }
 
+// The pending default and the fixes share one restart.
+func TestCrashDuringChangedDefaultsOfPostgres(t *testing.T) {
+	t.Parallel()
+	w := postgresTopology().withParameter("100")
+	k := commandCase{
+		name: "probe", target: w,
+		setup: func(f *testSimulator) {
+			f.rendersOverlays = true
+			f.installWithLeader(w.withoutFixes().withPreviousDefaults())
+			assert.Equal(f.t, len(disruptions(f.prepareWithInstalledValues(w, "renew", true).plan)), 0)
+			assert.Equal(f.t, f.prepareWithInstalledValues(w, "plan", false).plan.Defaults[0].Setting, regions.SettingProfileRevision)
+		},
+		newRun: func(f *testSimulator, id string) *preparedRun { return f.prepareWithInstalledValues(w, id, false) },
+		verify: func(f *testSimulator) {
+			assert.Equal(f.t, len(f.disruptedReplicas()), 3, f.disruptedReplicas())
+			assert.Equal(f.t, len(f.prepareWithInstalledValues(w, "again", false).plan.Defaults), 0)
+			f.assertFixesInEffect(w)
+		},
+	}
+	runCrashTests(t, []commandCase{k}, 1, []writeFault{faultCrashBeforeWrite, faultCrashAfterWrite},
+		func(f *testSimulator, k commandCase) *preparedRun { return k.prepareRun(f, "killed") },
+		func(f *testSimulator, k commandCase) { f.mustRun(k.prepareRun(f, "again")) })
+}
+
 func TestChangedDefaultsShareOneRestart(t *testing.T) {
 	t.Parallel()
 	runSimulation(t, defaultOptions(), func(f *testSimulator) {
@@ -89,6 +113,28 @@ func TestChangedDefaultsShareOneRestart(t *testing.T) {
 		f.mustRun(c)
 		k.verify(f)
 	})
+}
+
+// The user has changed nothing, so the plan must be neither refused nor harmful.
+func TestChangedDefaultsThatCannotWorkAreDeferred(t *testing.T) {
+	t.Parallel()
+	byDigest := func(t *regions.Topology) { t.Spec.Image = "example.com/etcd@sha256:" + strings.Repeat("a", 64) }
+	for name, w := range map[string]testTopology{
+		"a restart would lose quorum": minimalEtcd().withEdit(func(t *regions.Topology) {
+			t.Spec.Regions, t.Spec.Rollout.Order = t.Spec.Regions[1:], nil
+		}).withSurvive(regions.Survive{Failure: regions.FailureNone, WhileUpdating: regions.FailureNone}),
+		"the version is unknown": minimalEtcd().withEdit(byDigest),
+	} {
+		t.Run(name, func(t *testing.T) {
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
+				f.rendersOverlays = true
+				f.mustApply(w.withPreviousDefaults(), "install")
+				c := f.prepareWithInstalledValues(w, "upgrade", false)
+				f.assertDefaultsDeferred(c)
+				assert.Assert(t, len(c.plan.Objects) == 0, "the live pod templates must stay: %v", c.plan.Objects)
+			})
+		})
+	}
 }
 
 func TestChangedDefaultsAreDeferred(t *testing.T) {

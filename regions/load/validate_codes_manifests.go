@@ -21,6 +21,7 @@ const (
 // The codes of likely mistakes in built manifests, for which no plan is refused.
 const (
 	CodePatchTargetsSidecar = "patch-targets-sidecar"
+	CodePatchIndexShifted   = "patch-index-shifted"
 	CodeUndefinedVariable   = "undefined-variable"
 	CodeUnknownFlag         = "unknown-flag"
 	CodeObjectTooLarge      = "object-too-large"
@@ -117,6 +118,10 @@ func manifestCodeDocs() []CodeDoc {
 			CodePatchTargetsSidecar, regions.SeverityWarning,
 			"a JSON patch selects a container by index, and that index is a sidecar instead of " +
 				"the database container",
+		},
+		{
+			CodePatchIndexShifted, regions.SeverityWarning,
+			"a JSON patch selects a flag or variable by an index that depends on spec.membership, which the topology omits",
 		},
 		{
 			CodeUndefinedVariable, regions.SeverityWarning,

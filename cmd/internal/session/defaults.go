@@ -57,7 +57,7 @@ func (w *Clusters) chooseInstalledValues(ctx context.Context, observed []planner
 	case w.savedDeferral != "":
 		deferredBy = w.savedDeferral
 	default:
-		deferredBy = w.BuildPlan(ctx, observed, planner.Build).DefaultsDeferredBy()
+		deferredBy = w.BuildPlan(ctx, observed, planner.Build).DefaultsObstacle()
 	}
 	return planner.InstalledValues(in, deferredBy != ""), deferredBy
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -157,6 +158,9 @@ func flagCases() []manifestCase {
 		etcd("quota with a unit", addArgPatch("--quota-backend-bytes=8G"), load.CodeInvalidArgument),
 		etcd("duration without a unit", addEnvPatch("ETCD_GRPC_KEEPALIVE_TIMEOUT", "20"), load.CodeInvalidArgument),
 		etcd("value as the next argument", addArgPatch("--snapshot-count")+addArgPatch("5000"), ""),
+		{"flag by index", "etcd", []string{replaceFlag}, load.CodePatchIndexShifted, true},
+		etcd("flag by index with a test", "- {op: test, path: "+firstContainerPath+"/command/1, value: --data-dir=/var/lib/etcd/data}\n"+
+			"- {op: replace, path: "+firstContainerPath+"/command/1, value: --data-dir=/var/lib/etcd/data}\n", ""),
 		{"flag and value as one argument", "cockroachdb", []string{addArgPatch("--cache 35%")}, load.CodeInvalidArgument, false},
 		{"flag and variable where the flag wins", "cockroachdb", []string{addEnvPatch("COCKROACH_INSECURE", "true")}, "", false},
 	}
@@ -254,6 +258,24 @@ func TestManifestWarnings(t *testing.T) {
 			assert.DeepEqual(t, refusalCodes(installationPlan(d)), want)
 		})
 	}
+}
+
+const replaceFlag = "- {op: replace, path: " + firstContainerPath + "/command/6, value: --heartbeat-interval=400}\n"
+
+func TestPatchForTheStaticMemberList(t *testing.T) {
+	d, err := buildDeployment(t, topologyWithPatches("etcd", replaceFlag))
+	assert.NilError(t, err)
+	assert.Equal(t, d.OfflinePlanInput().ShiftedPatch, "spec.patches[0]")
+	d, err = buildDeployment(t, topologyWithPatches("etcd", replaceFlag)+"  membership: dynamic\n")
+	assert.NilError(t, err)
+	assert.Equal(t, d.OfflinePlanInput().ShiftedPatch, "")
+
+	broken := topologyWithPatches("etcd", addEnvPatch("TZ", "UTC"), "- {op: remove, path: "+firstContainerPath+"/env/1}\n")
+	_, err = buildDeployment(t, broken)
+	invalid, ok := errors.AsType[InvalidTopologyError](err)
+	assert.Assert(t, ok && strings.Contains(invalid.Problems[0].Hint, "membership: static"), "%v", err)
+	_, err = buildDeployment(t, broken+"  membership: static\n")
+	assert.NilError(t, err)
 }
 
 func TestManifestFaultIsReportedOnceAtItsSource(t *testing.T) {

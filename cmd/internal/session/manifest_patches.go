@@ -71,7 +71,7 @@ func (a *patchChecker) checkPatchedOverlays() error {
 		}
 	}
 	if len(dirs) == 0 {
-		return a.topologyFile.invalidTopologyError(a.problems)
+		return a.problemsAsError()
 	}
 	plain, err := a.render(a.Topology.WithCustomizations("", nil))
 	if err != nil {
@@ -87,7 +87,23 @@ func (a *patchChecker) checkPatchedOverlays() error {
 	if len(a.problems) == 0 {
 		a.problems = kustomize.CheckPatchTargets(a.Topology, a.Desired)
 	}
+	return a.problemsAsError()
+}
+
+func (a *patchChecker) problemsAsError() error {
+	if len(a.problems) > 0 && a.buildsWithStaticMembership() {
+		a.problems[0].Hint = "`membership` now defaults to dynamic, which moves the entries of `command` and `env`. Correct the patch, " +
+			"or set `membership: static`, with which it works"
+	}
 	return a.topologyFile.invalidTopologyError(a.problems)
+}
+
+func (a *patchChecker) buildsWithStaticMembership() bool {
+	if !a.Topology.UsesPodDefault(regions.SettingMembership) {
+		return false
+	}
+	_, err := a.withInstalledValues(regions.InstalledValues{regions.SettingMembership: regions.MembershipStatic})
+	return err == nil
 }
 
 // findFaultyPatches applies a cluster's additions one at a time to find those that break its overlay, and reports each once for all

@@ -312,6 +312,9 @@ func (d *Deployment) OfflinePlanInput() planner.Input { return d.OfflinePlanInpu
 func (d *Deployment) OfflinePlanInputWith(options planner.Input) planner.Input {
 	options.Topology, options.Profile, options.Desired, options.ReplicasAt = d.Topology, d.Profile, d.Desired, d.ReplicaSourceLines
 	options.CheckManifests, options.FindingSources = true, d.findingSources
+	if at := slices.IndexFunc(d.findings, func(p regions.Problem) bool { return p.Code == load.CodePatchIndexShifted }); at >= 0 {
+		options.ShiftedPatch = d.findings[at].Path
+	}
 	if d.Topology.Spec.EvictionWebhook != nil {
 		if text, err := d.topologyFile.recordedText(); err == nil { // otherwise the run fails
 			options.TopologyID = regions.TopologyID(text)
