@@ -74,6 +74,7 @@ func newTerraformSandboxExample(t *testing.T) *terraformWorkspace {
 	tf := &terraformWorkspace{tool, d, dir}
 	tf.copyFiles(terraformModuleDir, "../terraform", "main.tf")
 	tf.copyFiles("../../../docs/examples/terraform-sandbox", ".", "main.tf", "topology.yaml", "patch.yaml")
+	tf.editFile("main.tf", "sandbox up ", "sandbox up --kubernetes="+kubernetesVersion+" ")
 	tf.writeFile("terraform.tfvars", fmt.Sprintf("sandbox_name = %q\n", h.name))
 	tf.mustRun("init")
 	return tf
