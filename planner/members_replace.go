@@ -95,8 +95,13 @@ func (r replacement) mustStartOver() bool {
 	})
 	corrupt := slices.ContainsFunc(r.databaseMembers().ForReplica(r.id()), func(m regions.DatabaseMember) bool { return m.Corrupt })
 	return corrupt || r.pool.isReplacementUnstarted(r.planState, *r.recorded) ||
-		hasNewVolume && (regions.LostVolumeReason(r.clusterState(), r.id()) != "" || joined &&
-			seen.Process == replicas.Blocked && seen.IsCrashing(r.Now))
+		hasNewVolume && (r.isVolumeLost() || joined && seen.Process == replicas.Blocked && seen.IsCrashing(r.Now))
+}
+
+// isVolumeLost reports whether the replica cannot start with its current volume. A node that is only unreachable may still be running it.
+func (r replacement) isVolumeLost() bool {
+	node := regions.FindLostNode(r.clusterState(), r.id())
+	return regions.LostVolumeReason(r.clusterState(), r.id()) != "" || node.NeedsUser() && !node.MayRunPods()
 }
 
 // hasNewVolume reports whether the replica is already ready as a new member, and only the old member remains to be removed.

@@ -61,7 +61,7 @@ func (ps *planState) orderedReplacements() []replacement {
 			case differs && ps.isReady(id):
 				r.recorded = nil
 				up = append(up, r)
-			case differs:
+			case differs, r.recorded != nil && r.isVolumeLost():
 				r.recorded = nil
 				down = append(down, r)
 			case r.recorded != nil:

@@ -20,6 +20,9 @@ func newReplacement(ps *planState, b *planBuilder, id regions.ReplicaID) (replac
 		return replacement{}, false
 	}
 	r := replacementOf(ps, id)
+	if r.recorded != nil && r.recorded.Ended && r.isVolumeLost() {
+		r.recorded = nil // the new volume is lost too, so all checks of a new replacement apply
+	}
 	return r, passesAllChecks(b, r.safetyChecks())
 }
 

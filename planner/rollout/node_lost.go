@@ -40,7 +40,7 @@ func (d *lostNodeDetector) check(ctx context.Context, watched clusterSnapshot, m
 		}
 		fresh := d.run.observeReachable(ctx, []string{state.Cluster}).states[state.Cluster]
 		for _, id := range awaited {
-			if node := regions.FindLostNode(fresh, id); node.MayRunPods() || node.NeedsUser() && !d.isReplacing(id) {
+			if node := regions.FindLostNode(fresh, id); node.MayRunPods() || node.NeedsUser() && !d.isReplacing(fresh, id) {
 				return hintedError{
 					fmt.Errorf("stopped waiting for %s, because %s [lost-node]", id, node),
 					planner.LostNodeHint(d.run.Topology, id, node) + ". Afterwards, re-run the command",
@@ -51,11 +51,16 @@ func (d *lostNodeDetector) check(ctx context.Context, watched clusterSnapshot, m
 	return nil
 }
 
-// isReplacing reports whether the run stops the replica or releases its volume, and so needs only its pod to terminate.
-func (d *lostNodeDetector) isReplacing(id regions.ReplicaID) bool {
+// isReplacing reports whether the run stops the replica or releases its volume, and so needs only its pod to terminate. A replacement
+// needs the replica again once the old volume is gone.
+func (d *lostNodeDetector) isReplacing(state regions.ClusterState, id regions.ReplicaID) bool {
+	change := state.Stored.MembershipChangeOf(id)
+	hasOldVolume := change != nil &&
+		slices.ContainsFunc(change.Disks, func(volume regions.RetainedVolumeRef) bool { return volume.FindPVC(state) != nil })
 	return slices.ContainsFunc(d.run.plan.Steps, func(s planner.Step) bool {
-		t := s.Traits()
+		t, isAhead := s.Traits(), d.run.stepNumbers[s.ID] > d.run.stepNumbers[d.step.ID]
 		return (t.RetainsVolumes || t.Destroys || t.MovesVolumes || t.Replicas == planner.EffectStops) &&
+			(!s.Payload.Replaces || isAhead || hasOldVolume) &&
 			(slices.Contains(s.Payload.Targets, id) || len(s.Payload.Targets) == 0 && s.Cluster == id.Cluster)
 	})
 }

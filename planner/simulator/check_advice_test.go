@@ -139,15 +139,18 @@ func advisedCommand(advice, printedBy string) string {
 
 // runForAdvice runs a plan, and returns what the output tells the operator to do. It returns "" if the command is complete.
 func (f *testSimulator) runForAdvice(c *preparedRun) string {
-	if len(c.plan.Refusals) > 0 {
-		return "refused: " + c.plan.Refusals[0].Hint + " (" + c.plan.Refusals[0].Code + ")"
-	}
 	c.onEvent = func(e rollout.Event) {
 		if e.Awaits == rollout.AwaitsResume && strings.Contains(e.Message, "`quorate resume`") {
 			time.AfterFunc(time.Minute, f.clearPause)
 		}
 	}
-	err := f.runWithPatience(c)
+	return adviceOf(c, f.runWithPatience(c))
+}
+
+func adviceOf(c *preparedRun, err error) string {
+	if len(c.plan.Refusals) > 0 {
+		return "refused: " + c.plan.Refusals[0].Hint + " (" + c.plan.Refusals[0].Code + ")"
+	}
 	if stopped, ok := errors.AsType[*rollout.StoppedError](err); ok {
 		return "stopped: " + stopped.Report() + "\n" + stopped.Next + "\n" + strings.Join(c.plan.Notes, "\n")
 	}

@@ -1,14 +1,18 @@
 package simulator
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
@@ -94,21 +98,96 @@ func TestRunStopsWaitingForLostNode(t *testing.T) {
 	}
 }
 
+// The node dies at the start and at the first wait of every step. A prompt operator taints it before the run has noticed.
 func TestReplacementStopsWaitingForLostNode(t *testing.T) {
 	t.Parallel()
-	runSimulation(t, defaultOptions(), func(f *testSimulator) {
-		w, id := fiveMemberEtcd(), replicaIn("north", 0)
-		f.mustApply(withoutUpdateSurvivalGoal(w), "install")
-		c, began := f.prepareReplace(withoutUpdateSurvivalGoal(w), id, "replace"), time.Now()
-		at := slices.IndexFunc(c.plan.Steps, func(s planner.Step) bool { return s.Traits().RetainsVolumes })
-		c.onEvent = func(e rollout.Event) {
-			if e.Type == rollout.EventStepStart && e.Step == c.plan.Steps[at].ID {
-				time.AfterFunc(time.Millisecond, func() { f.loseNode(id, false) })
+	for _, w := range []testTopology{withoutUpdateSurvivalGoal(fiveMemberEtcd()), postgresTopology(), fiveNodeCockroach()} {
+		var losses []nodeLoss
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			f.mustApply(w, "install")
+			c := f.prepareReplace(w, replicaIn("north", 0), "replace")
+			c.onEvent = func(e rollout.Event) {
+				loss := nodeLoss{step: e.Step, event: e.Type}
+				if (e.Type == rollout.EventStepStart || e.Type == rollout.EventStepWait) && !slices.Contains(losses, loss) {
+					losses = append(losses, loss, nodeLoss{e.Step, e.Type, true, false}, nodeLoss{e.Step, e.Type, true, true})
+				}
 			}
+			f.mustRun(c)
+		})
+		for _, loss := range sampling.Subset(t, 4, losses) {
+			t.Run(fmt.Sprintf("%s %+v", cmp.Or(w.database, "cockroachdb"), loss), func(t *testing.T) {
+				t.Parallel()
+				runSimulation(t, defaultOptions(), func(f *testSimulator) { f.replaceDespiteNodeLoss(w, loss) })
+			})
 		}
-		assert.ErrorContains(t, c.executePlan(), "[lost-node]")
-		assert.Assert(t, time.Since(began) < 5*time.Minute)
-	})
+	}
+}
+
+type nodeLoss struct {
+	step              string
+	event             rollout.EventType
+	isLocal, isPrompt bool
+}
+
+func (f *testSimulator) replaceDespiteNodeLoss(w testTopology, loss nodeLoss) {
+	id, reached, lost := replicaIn("north", 0), make(chan struct{}), make(chan struct{})
+	f.mustApply(w, "install")
+	c, reach := f.prepareReplace(w, id, "replace"), sync.OnceFunc(func() { close(reached) })
+	c.onEvent = func(e rollout.Event) {
+		if e.Step == loss.step && e.Type == loss.event {
+			reach()
+		}
+	}
+	go func() {
+		defer close(lost)
+		<-reached
+		node := noNode
+		for pause := time.Millisecond; node == noNode; pause = time.Second { // the replica has no pod between its volumes
+			time.Sleep(pause)
+			f.mutateLocked(func() {
+				if p := f.clusters[id.Cluster].pods[id.Pod()]; p != nil && f.dataVolumeOf(id) != nil {
+					node = p.node
+				}
+			})
+		}
+		if f.loseNode(id, loss.isLocal); loss.isPrompt {
+			f.taintOutOfService(id.Cluster, node)
+		}
+	}()
+	for attempt := 0; ; attempt++ {
+		began := time.Now()
+		advice := adviceOf(c, f.runWithPatience(c))
+		assert.Assert(f.t, advice == "" || strings.Contains(advice, "lost-node") && time.Since(began) < 10*time.Minute, advice)
+		assert.Assert(f.t, attempt < 2 || advice == "", "the advice leads nowhere: %s", advice)
+		reach()
+		<-lost
+		if advice == "" && f.clusters[id.Cluster].pods[id.Pod()].isUp() {
+			break
+		}
+		f.followLostNodeAdvice(advice)
+		time.Sleep(2 * time.Minute)
+		c = f.prepareReplace(w, id, "replace again")
+	}
+	f.assertConverged(w)
+	f.assertQuorum(true)
+}
+
+// Only the health check of the replacement is left when its new volume is lost.
+func TestFinishedReplacementStartsOverWithLostVolume(t *testing.T) {
+	t.Parallel()
+	id := replicaIn("north", 0)
+	for _, w := range []testTopology{withoutUpdateSurvivalGoal(fiveMemberEtcd()), postgresTopology()} {
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			f.mustApply(w, "install")
+			c := f.prepareReplace(w, id, "killed")
+			f.crashBeforeStep(c, c.plan.Steps[len(c.plan.Steps)-1].ID)
+			time.Sleep(2 * defaultLeaseTTL)
+			assert.Assert(t, f.clusters["north"].stateConfigMap.MembershipChangeOf(id).Ended)
+			f.loseVolume(id)
+			f.mustRun(f.prepareReplace(w, id, "again"))
+			f.assertConverged(w)
+		})
+	}
 }
 
 // The repair of another replica may be what restores the quorum.
