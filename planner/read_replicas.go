@@ -151,7 +151,7 @@ func awaitReadReplicas(b *planBuilder, name string, ids []regions.ReplicaID, why
 func updateReadReplica(ps *planState, b *planBuilder, r replica, position int) {
 	step := updateStep(r, updateReason(r))
 	if r.pool.isOnFailedNode(r.ordinal) {
-		b.deferStepUntil(step, "its node is not ready", "the node of "+r.id().String()+" has recovered or is deleted")
+		b.deferStepUntil(step, "its node is not ready", r.id().String()+" is on a ready node (see "+lostNodeRunbook+")")
 	} else if addUpdateStep(b, r.pool, step) {
 		addHealthCheck(ps, b, step.ID)
 		if addSoak(b, step.ID, ps.soakDuration(position)); ps.soakDuration(position) > 0 {

@@ -32,7 +32,7 @@ func recreateStatefulSets(ps *planState, b *planBuilder) {
 		}
 		if id, stuck := findStuckTerminatingPod(b, p); stuck {
 			b.deferStepUntil(step, "the StatefulSet must be recreated, and the new StatefulSet cannot adopt a pod that is terminating",
-				"pod "+id.String()+" has terminated (its node must recover or be deleted)")
+				"pod "+id.String()+" has terminated (its node is not ready; see "+lostNodeRunbook+")")
 			continue
 		}
 		if checkGitOps(ps, b, p, step) {

@@ -15,6 +15,9 @@ import (
 // lostNodeCheckInterval is how often a wait for a replica reads the nodes, which are not watched.
 const lostNodeCheckInterval = time.Minute
 
+// hintIfNodeIsLost is for a pod that does not terminate, if the nodes cannot be read.
+const hintIfNodeIsLost = "if the pod's node is lost, follow docs/runbooks/lost-node.md, then re-run the command"
+
 // lostNodeDetector ends a wait for a replica whose node is lost, so that the run releases the lock.
 type lostNodeDetector struct {
 	run  *planExecution

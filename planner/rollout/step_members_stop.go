@@ -114,8 +114,7 @@ func (s stopMemberStep) verifyStep(ctx context.Context) error {
 	err := s.statefulSetClient().pollStepCluster(ctx, memberPollInterval, func(_ context.Context, seen clusterSnapshot) error {
 		return requireStopped(seen, s.targetReplica())
 	})
-	return withHintIfTimedOut(err, "if the pod's node is lost, delete the Node object, then re-run the command. "+
-		hintToRestartStoppedMember)
+	return withHintIfTimedOut(err, hintIfNodeIsLost+". "+hintToRestartStoppedMember)
 }
 
 const hintToRestartStoppedMember = "To cancel the removal and start the replica again, restore the replica count in the topology and run " +

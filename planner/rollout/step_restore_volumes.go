@@ -49,8 +49,7 @@ func (s stopReplicasStep) performStep(ctx context.Context) error {
 	if fences {
 		return withHintIfTimedOut(err, "if the replicas cannot be stopped, re-run the command with --confirm-unfenced "+s.step.Cluster)
 	}
-	return withHintIfTimedOut(err, "if a pod's node is down, make sure that it stays off, and delete its Node object. Then re-run "+
-		"the command")
+	return withHintIfTimedOut(err, hintIfNodeIsLost)
 }
 
 // retainVolumes records the volumes, so that they are found after their PVCs are gone, and sets their PVs to Retain.
