@@ -165,7 +165,7 @@ func (c *changeCollector) addStepChange(s Step) {
 	case regions.ChangeProfile: // added last, so that it does not hide changed objects
 	case "", regions.ChangeStorage, regions.ChangeMemberList: // the member list is reported only if nothing else changes
 	case regions.ChangeDrilled:
-		c.addOnce(regions.Change{Kind: kind, To: lowerFirst(s.Summary)})
+		c.addOnce(regions.Change{Kind: kind, Where: changeLocation(kind, s), To: lowerFirst(s.Summary)})
 	default:
 		c.addOnce(regions.Change{Kind: kind, Where: changeLocation(kind, s)})
 	}

@@ -109,6 +109,8 @@ type RunProgress struct {
 	Operation Operation
 	StartedBy string
 	Target    string // a region, cluster or replica; empty for the whole deployment
+	// Replicas are those that a replacement, an evacuation, a region's restore or a drill takes down. They are nil if unknown.
+	Replicas  []string
 	StartedAt time.Time
 	// StoppedAt is when the run stopped or, if it was killed, when it was last seen. Outcome describes how it stopped.
 	StoppedAt time.Time

@@ -203,11 +203,13 @@ func (f Facts) hasActiveRun(operations ...Operation) bool {
 }
 
 // isDegradedRegardlessOfRun reports whether a replica is down for a reason that a run, which may be in progress or incomplete, must not
-// hide: its node is lost, it was down before the run, or the run takes fewer replicas down.
+// hide: its node is lost, it was down before the run, or the run takes other or fewer replicas down.
 func (f Facts) isDegradedRegardlessOfRun() bool {
 	switch {
 	case f.lostNodeHint() != "":
 		return f.ActiveRun != nil || !f.canReplaceReplica() && f.MemberList == nil // those states are critical
+	case f.ActiveRun != nil && f.ActiveRun.Replicas != nil:
+		return slices.ContainsFunc(f.Down, func(d DownReplica) bool { return !slices.Contains(f.ActiveRun.Replicas, d.Replica) })
 	case !f.hasActiveRun(Updating, Restarting, RenewingCertificates, ChangingVolumes, ScalingUp, ScalingDown, Applying):
 		return false
 	}

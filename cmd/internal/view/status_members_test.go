@@ -232,6 +232,29 @@ func TestFinishedReplacementIsNotSuggestedAgain(t *testing.T) {
 	assert.Assert(t, status.State == condition.RunIncomplete && !strings.Contains(status.Sentence, "`quorate replace"), status.Sentence)
 }
 
+func TestRunHidesOnlyItsOwnTargets(t *testing.T) {
+	t.Parallel()
+	for _, k := range []struct {
+		command   string
+		change    regions.Change
+		operation condition.Operation
+	}{
+		{"replace", regions.Change{Kind: regions.ChangeReplaced, Where: "use1/bank-0"}, condition.Replacing},
+		{"region evacuate", regions.Change{Kind: regions.ChangeEvacuated, Where: "us-east1"}, condition.Evacuating},
+		{"region restore", regions.Change{Kind: regions.ChangeRestored, Where: "us-east1"}, condition.RestoringRegion},
+		{"drill run", regions.Change{Kind: regions.ChangeDrilled, Where: "use1/bank-0, use1/bank-1"}, condition.RunningDrill},
+	} {
+		for cluster, want := range map[string]condition.Code{"use1": condition.Code(k.operation), "usw1": condition.ReplicasDown} {
+			s := newStatusFixture(t)
+			s.recordRun("quorate "+k.command, "", k.change)
+			s.markNotReady(cluster, 0)
+			status := s.buildStatus()
+			status.evaluateCondition()
+			assert.Check(t, status.State == want, "%s with %s/bank-0 down: %s", k.command, cluster, status.State)
+		}
+	}
+}
+
 // A forced removal records nothing in the removed cluster, so only the database shows how far an interrupted one got.
 func TestStatusAfterInterruptedForcedRemoval(t *testing.T) {
 	t.Parallel()

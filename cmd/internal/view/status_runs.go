@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -131,6 +132,7 @@ func (s *Status) describeRun(f condition.Facts, r regions.KnownRun) *condition.R
 	out := &condition.RunProgress{StartedBy: r.User, StartedAt: r.Started, ResumeCommand: s.resumeCommand(r)}
 	out.Operation, out.Target = inferRunActivity(f, r.Command, changes)
 	membersSection{s}.refineRunFromMembershipChanges(out)
+	out.Replicas = s.findRunTargets(out, changes)
 	if out.ResumeCommand = s.adjustResumeCommand(out.ResumeCommand, r, changes); out.ChangesMembership {
 		return out
 	}
@@ -160,6 +162,34 @@ func (s *Status) describeRun(f condition.Facts, r regions.KnownRun) *condition.R
 	default: // the replicas do not show this run's progress
 	}
 	return out
+}
+
+// findRunTargets returns RunProgress.Replicas.
+func (s *Status) findRunTargets(r *condition.RunProgress, changes []regions.Change) (ids []string) {
+	var scopes []string // regions and replicas
+	switch r.Operation {
+	case condition.Replacing:
+		scopes = []string{r.Target} // of all replicas that the run replaces, only the current one
+		for _, state := range s.states {
+			for _, m := range state.Stored.MembershipChanges {
+				if !m.Ended { // Target omits a read replica's change
+					scopes = append(scopes, m.Replica.String())
+				}
+			}
+		}
+	case condition.Evacuating, condition.RestoringRegion, condition.RunningDrill:
+		scopes = lists.FlatMap(changes, func(c regions.Change) []string { return strings.Split(c.Where, ", ") })
+	default:
+	}
+	if slices.ContainsFunc(scopes, func(scope string) bool { return strings.HasSuffix(scope, "…") }) {
+		return nil // the recorded list is truncated
+	}
+	for _, replica := range s.topology.Replicas() {
+		if slices.Contains(scopes, replica.ID.String()) || slices.Contains(scopes, s.topology.RegionOf(replica.ID.Cluster)) {
+			ids = append(ids, replica.ID.String())
+		}
+	}
+	return ids
 }
 
 func (s *Status) countRegionReplicas(name string) (existing, ready, desired int) {
