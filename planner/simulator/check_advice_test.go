@@ -175,6 +175,10 @@ func (f *testSimulator) runAdvisedCommand(w testTopology, command string, depth 
 		switch {
 		case words[0] == "region":
 			return f.prepareRestore(w, words[2], id)
+		case command == "replace --all":
+			return f.prepareReplaceAll(w, id)
+		case command == "apply --new-volumes-only":
+			return f.prepareNewVolumesOnly(w, id)
 		case words[0] == "replace":
 			return f.prepareReplace(w, mustValue(regions.ParseReplicaID(words[1])), id)
 		case words[0] == "restart":

@@ -41,6 +41,7 @@ type fakePV struct {
 	deleted             bool                      // a PVC that still refers to it is Lost
 	lostNode            string                    // the deleted node that it has affinity to
 	onlyNode            string                    // the existing node that it has affinity to
+	isMobilityUnknown   bool                      // its spec does not show which nodes can attach it
 	damaged             bool                      // the database cannot start on it
 	full                bool                      // the database cannot start on it until it is expanded
 	namespaceDeleted    bool                      // the state ConfigMap was deleted with the namespace

@@ -65,6 +65,9 @@ func (c *fakeCluster) pvcStates() []regions.PVCState {
 			OnlyNode: pv.onlyNode, Movable: pv.onlyNode+pv.lostNode == "",
 			Size: pvc.size, Capacity: pvc.capacity, Class: pvc.class, Resize: pvc.resize, Created: pvc.created,
 		}
+		if pv.isMobilityUnknown {
+			state.OnlyNode, state.Movable = "", false
+		}
 		if pvc.pending {
 			state.Phase = "Pending"
 		}

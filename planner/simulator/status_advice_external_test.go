@@ -12,3 +12,8 @@ func TestAdviceOfStatusWorks(t *testing.T) {
 	t.Parallel()
 	simulator.FollowStatusAdvice(t, statusadvice.Read)
 }
+
+func TestEveryStateHasATrialOrAReason(t *testing.T) {
+	t.Parallel()
+	simulator.CheckStatusTrialsCover(t, statusadvice.States())
+}

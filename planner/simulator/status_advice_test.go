@@ -2,14 +2,17 @@ package simulator
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety/collector"
@@ -18,13 +21,14 @@ import (
 )
 
 // StatusReader returns the code and the summary of `quorate status`.
-type StatusReader func(collector.Status, *regions.RollbackSuggestion) (state, sentence string, err error)
+type StatusReader func(context.Context, collector.Collector, collector.Status, *regions.RollbackSuggestion) (
+	state, sentence string, err error)
 
-// statusTrial is a state for which `quorate status` has a next step. first is a command that its first advice must name.
+// statusTrial is a state for which `quorate status` has a next step. The first status has that state, and names first.
 type statusTrial struct {
 	obstacle
-	file  testTopology
-	first string
+	file         testTopology
+	state, first string
 }
 
 // replicaProblems adds to the obstacles the states that stop no command. Their victim is north/bank-0.
@@ -38,6 +42,16 @@ func replicaProblems() map[string]obstacle {
 			f.setZoneCordoned(id, true)
 			f.mutateLocked(func() { f.deletePodManually(id.Cluster, id.Ordinal) })
 		}},
+		obstacle{"lost node with a movable volume of unknown mobility", func(f *testSimulator, _ testTopology) {
+			f.mutateLocked(func() { f.dataVolumeOf(id).isMobilityUnknown = true })
+			f.loseNode(id, false)
+		}},
+		obstacle{"lost node with a local volume of unknown mobility", func(f *testSimulator, _ testTopology) {
+			f.mutateLocked(func() { f.dataVolumeOf(id).isMobilityUnknown = true })
+			f.loseNode(id, true)
+		}},
+		obstacle{"small volume", func(*testSimulator, testTopology) {}}, // see editedFile
+		obstacle{"wrong StorageClass", func(*testSimulator, testTopology) {}},
 		obstacle{"failed update", func(f *testSimulator, w testTopology) {
 			assert.Assert(f.t, f.runApply(withBrokenImage(w), "failed") != nil)
 		}},
@@ -54,40 +68,98 @@ func withBrokenImage(w testTopology) testTopology {
 	return w.withEdit(func(t *regions.Topology) { t.Spec.Image = "db:broken" })
 }
 
+// editedFile returns the topology file with which the operator runs `quorate status`.
+func (k statusTrial) editedFile() testTopology {
+	switch k.name {
+	case "failed update":
+		return withBrokenImage(k.file)
+	case "killed update":
+		return withCure(k.file)
+	case "small volume":
+		return k.file.withVolumeSize("500Gi")
+	case "wrong StorageClass":
+		return k.file.withStorageClass("slow")
+	case "missing read replica":
+		return k.file.withReaders(2, 0)
+	}
+	return k.file
+}
+
 func statusTrials() (trials []statusTrial) {
-	problems, id := replicaProblems(), replicaIn("north", 0)
-	etcd := withoutUpdateSurvivalGoal(fiveMemberEtcd())
+	problems, id, reader := replicaProblems(), replicaIn("north", 0), readerIn("west", 0)
+	etcd, withReader := withoutUpdateSurvivalGoal(fiveMemberEtcd()), postgresTopology().withReaders(1, 0)
 	for _, file := range []testTopology{etcd, fiveNodeCockroach(), postgresTopology()} {
-		for _, k := range [][2]string{
-			{"evacuation", "quorate region restore"},
-			{"pause", "quorate resume"},
-			{"scaled to zero", "quorate plan"},
-			{"deleted StatefulSet", "quorate plan"},
-			{"lost volume", "quorate replace"},
-			{"terminating PVC", "quorate plan"},
-			{"unfinished replacement", "quorate replace"},
-			{"hung", "quorate restart"},
-			{"damaged volume", "kubectl"},
-			{"deleted node", "quorate replace"},
-			{"unschedulable", "describe pod"},
-			{"failed update", "quorate rollback"},
-			{"killed update", "quorate apply"},
-			{"lost node", "taint node"},
-			{"lost node with a local volume", "taint node"},
+		for _, k := range [][3]string{
+			{"evacuation", "evacuated", "quorate region restore"},
+			{"pause", "paused", "quorate resume"},
+			{"scaled to zero", "exposed", "quorate plan"},
+			{"deleted StatefulSet", "exposed", "quorate plan"},
+			{"lost volume", "exposed", "quorate replace"},
+			{"terminating PVC", "data-goes", "quorate plan"},
+			{"unfinished replacement", "unfinished", "quorate replace"},
+			{"hung", "exposed", "quorate restart"},
+			{"damaged volume", "exposed", "kubectl"},
+			{"deleted node", "exposed", "quorate replace"},
+			{"unschedulable", "exposed", "describe pod"},
+			{"failed update", "exposed", "quorate rollback"},
+			{"killed update", "unfinished", "quorate apply"},
+			{"lost node", "exposed", "taint node"},
+			{"lost node with a local volume", "exposed", "taint node"},
+			{"lost node with a movable volume of unknown mobility", "exposed", "taint node"},
+			{"lost node with a local volume of unknown mobility", "exposed", "taint node"},
+			{"small volume", "volumes", "quorate apply"},
+			{"wrong StorageClass", "volumes", "quorate apply --new-volumes-only"},
 		} {
-			trials = append(trials, statusTrial{problems[k[0]], file, k[1]})
+			trials = append(trials, statusTrial{problems[k[0]], file, k[1], k[2]})
 		}
 	}
-	return append(trials,
-		statusTrial{
-			obstacle{"static", func(f *testSimulator, _ testTopology) { f.wipeVolumes(id) }},
-			etcdTopology(etcdImageV1), "membership: dynamic",
+	add := func(name string, file testTopology, state, first string, create func(*testSimulator)) {
+		trials = append(trials, statusTrial{obstacle{name, func(f *testSimulator, _ testTopology) { create(f) }}, file, state, first})
+	}
+	add("static", etcdTopology(etcdImageV1), "exposed", "membership: dynamic", func(f *testSimulator) { f.wipeVolumes(id) })
+	add("stopped majority", threeMemberEtcd(), "no-quorum", "quorate", func(f *testSimulator) {
+		f.scaleByHand("east", 0)
+		f.scaleByHand("north", 0)
+	})
+	add("corrupt", etcd, "corrupt", "quorate replace", func(f *testSimulator) { f.markCorrupt(id) })
+	add("missing member list", etcd, "member-list", "quorate apply", func(f *testSimulator) {
+		f.mutateLocked(func() { f.clusters["north"].memberList = regions.MemberList{} })
+	})
+	add("no space", etcdWithDataQuota("64Mi"), "no-space", "dataQuota", func(f *testSimulator) { f.setDataSizeAndTryWrite("64Mi") })
+	add("little space", etcdWithDataQuota("64Mi"), "filling", "dataQuota", func(f *testSimulator) { f.setDataSizeAndTryWrite("60Mi") })
+	add("missing read replica", withReader, "outdated", "quorate apply", func(*testSimulator) {})
+	add("hung read replica", withReader, "replicas-down", "quorate restart", func(f *testSimulator) { f.hangReplicas(reader.String()) })
+	add("read replica's lost volume", withReader, "to-replace", "quorate replace", func(f *testSimulator) { f.loseVolume(reader) })
+	add("read replica's lost node", withReader, "replicas-down", "taint node", func(f *testSimulator) { f.loseNode(reader, false) })
+	add("read replica's lost local node", withReader, "replicas-down", "taint node", func(f *testSimulator) { f.loseNode(reader, true) })
+	return trials
+}
+
+// statesWithoutTrial lists, by reason, the states whose next step is not about a replica, or that the simulator cannot create.
+func statesWithoutTrial() map[string][]string {
+	return map[string][]string{
+		"it has no next step": {"well", "unseen"},
+		"a run is in progress, and needs no operator": {
+			"installing", "updating", "adding-replicas", "removing-replicas", "replacing", "changing-volumes", "restarting",
+			"renewing-certificates", "evacuating", "restoring", "restoring-data", "drilling", "removing", "changing",
 		},
-		statusTrial{obstacle{"corrupt", func(f *testSimulator, _ testTopology) { f.markCorrupt(id) }}, etcd, "quorate replace"},
-		statusTrial{obstacle{"missing member list", func(f *testSimulator, _ testTopology) {
-			f.mutateLocked(func() { f.clusters["north"].memberList = regions.MemberList{} })
-		}}, etcd, "quorate apply"},
-	)
+		"it is about a cluster": {"wrong-cluster", "unknown", "silent", "fenced", "tombstone-reachable", "tombstone-listed"},
+		"it is about the whole database": {
+			"not-installed", "restore-unfinished", "split-brain", "quorum-unknown", "quorum-repaired", "database-id-changed", "certificates",
+			"upgrade-open",
+		},
+		"the next step is the text of the profile's diagnosis script, which the simulator does not run": {"not-writable"},
+		"it has no Next: of its own, only the text of another check":                                    {"attention"},
+	}
+}
+
+// CheckStatusTrialsCover fails unless each state has either a trial or a reason.
+func CheckStatusTrialsCover(t *testing.T, states []string) {
+	covered := lists.SortedUnique(lists.Map(statusTrials(), func(k statusTrial) string { return k.state }))
+	for _, excused := range statesWithoutTrial() {
+		covered = append(covered, excused...)
+	}
+	assert.DeepEqual(t, slices.Sorted(slices.Values(covered)), lists.SortedUnique(states))
 }
 
 // FollowStatusAdvice creates each state, and does only what the status says, until the database is healthy.
@@ -95,27 +167,25 @@ func FollowStatusAdvice(t *testing.T, read StatusReader) {
 	for _, k := range sampling.Subset(t, 12, statusTrials()) {
 		t.Run(cmp.Or(k.file.database, "cockroachdb")+" "+k.name, func(t *testing.T) {
 			t.Parallel()
-			runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			opts := defaultOptions()
+			if k.state == "volumes" {
+				opts = optionsWithExpansionMode(expandOnline)
+			}
+			runSimulation(t, opts, func(f *testSimulator) {
 				f.mustApply(k.file, "install")
 				k.create(f, k.file)
-				file, history := k.file, []string{}
-				switch k.name {
-				case "failed update":
-					file = withBrokenImage(file)
-				case "killed update":
-					file = withCure(file)
-				}
+				file, history := k.editedFile(), []string{}
 				for range 6 {
 					time.Sleep(5 * time.Minute)
 					state, sentence := f.readStatus(file, read)
-					assert.Assert(t, len(history) > 0 || strings.Contains(sentence, k.first), sentence)
+					assert.Check(t, len(history) > 0 || state == k.state && strings.Contains(sentence, k.first), "%s: %s", state, sentence)
 					if history = append(history, sentence); state == "unseen" { // healthy, without a check of DNS
 						f.assertQuorum(true)
 						return
 					}
 					file = f.takeNextStep(k.file, file, sentence)
 				}
-				t.Fatalf("the advice leads nowhere:\n%s", strings.Join(history, "\n"))
+				f.t.Fatalf("the advice leads nowhere:\n%s", strings.Join(history, "\n"))
 			})
 		})
 	}
@@ -123,15 +193,14 @@ func FollowStatusAdvice(t *testing.T, read StatusReader) {
 
 func (f *testSimulator) readStatus(w testTopology, read StatusReader) (state, sentence string) {
 	in := f.observeInput(w, "status")
-	var collected collector.Status
+	rollback, _ := regions.NewStateQuorum(in.Topology, nil).SuggestRollback(planner.ReachableStates(in.Observed),
+		planner.RollbackDigest(in.Topology, in.Desired), in.Now, load.ParseRecorded)
+	var err error
 	f.mutateLocked(func() {
 		c := f.newCollector(in)
 		limits := collector.StatusLimits{Reports: time.Minute, Placement: time.Minute, Patient: c.Database}
-		collected = c.ForStatus(f.t.Context(), in, limits)
+		state, sentence, err = read(f.t.Context(), c, c.ForStatus(f.t.Context(), in, limits), rollback)
 	})
-	rollback, _ := regions.NewStateQuorum(in.Topology, nil).SuggestRollback(planner.ReachableStates(in.Observed),
-		planner.RollbackDigest(in.Topology, in.Desired), in.Now, load.ParseRecorded)
-	state, sentence, err := read(collected, rollback)
 	assert.NilError(f.t, err)
 	return state, sentence
 }
@@ -144,12 +213,15 @@ func (f *testSimulator) takeNextStep(installed, file testTopology, sentence stri
 	if strings.Contains(next, "set `membership: dynamic`") {
 		file = withDynamicMembership(file)
 	}
+	if regexp.MustCompile(`increase \S*dataQuota`).MatchString(next) {
+		file = withDataQuota(file, "128Mi")
+	}
 	command := regexp.MustCompile("`quorate ([^`]+)`").FindStringSubmatch(next)
 	victim := replicaIn("north", 0)
 	switch {
 	case f.followLostNodeAdvice(next):
 	case command == nil && strings.Contains(next, " describe pod "+victim.Pod()):
-		if f.setZoneCordoned(victim, false); !f.dataVolumeOf(victim).isIntact() {
+		if f.setZoneCordoned(victim, false); !f.dataVolumeOf(victim).isIntact() || f.dataVolumeOf(victim).onlyNode != "" {
 			f.runAdvisedCommand(file, "replace "+victim.String(), 0)
 		}
 	case command == nil:
