@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -10,6 +11,9 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 )
+
+// leadingFlagPattern captures the name of a long flag, or a shorthand, without its value. It does not match `-` or a negative number.
+var leadingFlagPattern = regexp.MustCompile(`^(?:(--[a-z0-9][a-z0-9-]*)(?:=|$)|(-[a-zA-Z]))`)
 
 // refuseMissingFlagValue rejects a flag that needs a value and is followed by another flag, which the parser would take for that value.
 func refuseMissingFlagValue(cmd *cobra.Command, args []string) error {
@@ -22,9 +26,10 @@ func refuseMissingFlagValue(cmd *cobra.Command, args []string) error {
 			continue
 		}
 		i++
-		if next, _, _ := strings.Cut(args[i], "="); findFlag(cmd, next) != nil || strings.HasPrefix(next, "--") && isFlagName(next) {
+		if next := leadingFlagPattern.FindStringSubmatch(args[i]); next != nil {
 			kind, _ := pflag.UnquoteUsage(flag)
-			return failure.WithHint(failure.InvalidInput(fmt.Errorf("--%s needs a value, but is followed by %s", flag.Name, next)),
+			return failure.WithHint(failure.InvalidInput(fmt.Errorf("--%s needs a value, but is followed by %s", flag.Name,
+				next[1]+next[2])),
 				fmt.Sprintf("write `--%[1]s %[2]s`. For a value that looks like a flag, write `--%[1]s=%[2]s`",
 					flag.Name, strings.ToUpper(kind)))
 		}
