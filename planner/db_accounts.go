@@ -74,24 +74,19 @@ func checkAccountsOfNewDatabase(ps *planState, b *planBuilder) {
 		b.addRefusal(Refusal{Code: codeAccountRefused, Message: texts.SafeLine(problem), Hint: "correct the Secret in every cluster"})
 	}
 	spec, rules := ps.Topology.Spec, ps.Profile.Configuration.AccountRules()
-	groups, initial := map[string][]string{}, regexp.MustCompile(rules.InitialRoles)
-	for _, role := range spec.Roles {
-		groups[role.Name] = role.MemberOf
-	}
+	roles, initial := lists.Map(spec.Roles, func(r regions.DeclaredRole) string { return r.Name }), regexp.MustCompile(rules.InitialRoles)
 	databases := lists.Map(spec.Databases, func(d regions.DeclaredDatabase) string { return d.Name })
 	for i, role := range spec.Roles {
 		refuse := func(problem, hint string) {
 			b.addRefusal(Refusal{Code: "invalid-memberof", Message: fmt.Sprintf("spec.roles[%d].memberOf %s", i, problem), Hint: hint})
 		}
-		isMissing := func(group string) bool {
-			_, isDeclared := groups[group]
-			return !isDeclared && !initial.MatchString(group)
-		}
+		isMissing := func(group string) bool { return !slices.Contains(roles, group) && !initial.MatchString(group) }
 		if at := slices.IndexFunc(role.MemberOf, isMissing); at >= 0 {
 			refuse("names "+texts.SafeValue(role.MemberOf[at])+", which a new database does not have",
-				"declare that role in spec.roles. Or install without the membership, and add it after creating the role with `quorate sql`")
+				"correct the name, or declare that role in spec.roles. Or install without the membership, and add it after creating the "+
+					"role with `quorate sql`")
 		}
-		if isMemberOfItself(groups, role.Name) {
+		if spec.IsMemberOfItself(role.Name) {
 			refuse("makes "+texts.SafeValue(role.Name)+" a member of itself", "remove one membership of the cycle")
 		}
 		if !slices.Contains(append(databases, "", rules.DefaultDatabase), role.Database) {
@@ -99,14 +94,6 @@ func checkAccountsOfNewDatabase(ps *planState, b *planBuilder) {
 				"connection Secret will not work until that database exists", i, role.Database)))
 		}
 	}
-}
-
-func isMemberOfItself(groups map[string][]string, role string) bool {
-	reached := slices.Clone(groups[role])
-	for i := 0; i < len(reached); i++ {
-		reached = append(reached, lists.Difference(groups[reached[i]], reached)...)
-	}
-	return slices.Contains(reached, role)
 }
 
 // planComparedAccounts refuses only a plan that has nothing else to do, so that a problem with a role blocks no repair.

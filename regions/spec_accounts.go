@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -30,6 +31,23 @@ type DeclaredRole struct {
 	Database string `yaml:"database,omitempty" json:"database,omitempty"`
 	// SecretAnnotations are set on the role's connection Secret, for example for a controller that replicates it to other namespaces.
 	SecretAnnotations map[string]string `yaml:"secretAnnotations,omitempty" json:"secretAnnotations,omitempty"`
+}
+
+// IsMemberOfItself reports whether the declared memberships lead from a role back to it.
+func (s *Spec) IsMemberOfItself(role string) bool {
+	reached := []string{role}
+	for i := 0; i < len(reached); i++ {
+		for _, member := range s.Roles { // follows the memberships backwards, so only declared roles are visited
+			switch {
+			case !slices.Contains(member.MemberOf, reached[i]):
+			case member.Name == role:
+				return true
+			case !slices.Contains(reached, member.Name):
+				reached = append(reached, member.Name)
+			}
+		}
+	}
+	return false
 }
 
 // SecretAnnotationPrefix marks the entries of a connection Secret's data that stand for its annotations. No real key has a colon.

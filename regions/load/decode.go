@@ -189,6 +189,8 @@ func (d *strictDecoder) reportWrongType(n *yaml.Node, path, want string) {
 		hint = notATopologyHint
 	case n.Kind == yaml.MappingNode && len(n.Content) > 0 && n.Content[0].Kind == yaml.MappingNode:
 		hint = "{{ … }} is a template expression" + preprocessHint
+	case want == "a string" && n.Kind == yaml.ScalarNode && !strings.HasPrefix(n.ShortTag(), "!!"):
+		hint = quoteIndicatorHint("!") + ", or remove the YAML tag"
 	case len(values) > 0:
 		hint = enumHint(n, values)
 	case len(enumValuesAt(path+"[]")) > 0:

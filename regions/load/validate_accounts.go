@@ -60,6 +60,10 @@ func (c databaseValidator) validateAccounts() {
 func (c databaseValidator) validateRole(i int, rules *profiles.Accounts) {
 	path, r, secrets := indexPath("spec.roles", i), c.t.Spec.Roles[i], c.t.ConnectionSecretNames()
 	c.validateNameList(path+".memberOf", r.MemberOf, rules.Memberships, r.Name)
+	if !slices.Contains(r.MemberOf, r.Name) && c.t.Spec.IsMemberOfItself(r.Name) { // an error would block a running deployment's repair
+		c.warnf(path+".memberOf", codeDoubtfulValue, "remove one membership of the cycle",
+			"role %q would be a member of itself, which the database refuses", truncateForMessage(r.Name))
+	}
 	for _, problem := range apivalidation.ValidateAnnotations(r.SecretAnnotations, field.NewPath("secretAnnotations")) {
 		c.errorf(path+".secretAnnotations", codeInvalidAccount, "use annotations that Kubernetes accepts", "%s",
 			texts.SafeLine(problem.Error()))

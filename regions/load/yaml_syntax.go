@@ -51,13 +51,29 @@ func ExplainYAMLError(err error, data []byte) SyntaxError {
 	if at := findUnquotedValue(lines, line); at > 0 {
 		return SyntaxError{Line: at, Message: redactAliasName(message), Hint: quoteValueHint}
 	}
+	for i := max(0, line-2); i < line; i++ { // the parser may report the next line
+		m := leadingIndicatorPattern.FindStringSubmatch(lines[i])
+		if m != nil && !placeholderPattern.MatchString(lines[i]) && CheckYAMLSyntax([]byte(strings.TrimSpace(lines[i]))) != nil {
+			return SyntaxError{Line: i + 1, Message: redactAliasName(message), Hint: quoteIndicatorHint(m[1])}
+		}
+	}
 	return SyntaxError{Line: line, Message: redactAliasName(message), Hint: syntaxHint(lines[line-1])}
 }
 
 const quoteValueHint = "enclose the whole value in single quotes, doubling any single quote inside it, such as '\"$user\", public'"
 
-// leadingAsteriskPattern matches a value such as *.example.com, also in a flow sequence. A real alias has a name without a dot.
-var leadingAsteriskPattern = regexp.MustCompile(`^(?:[^#"']|"[^"]*"|'[^']*')*(?:[:-] +|[\[,] *)\*(?:[\w-]*\.|[^\w-]|$)`)
+// beforeValuePattern matches a line up to the start of a value, also in a flow sequence.
+const beforeValuePattern = `^(?:[^#"']|"[^"]*"|'[^']*')*(?:[:-] +|[\[,] *)`
+
+// leadingIndicatorPattern captures the first character of a value if it cannot start a plain scalar (YAML 1.2.2, section 5.3).
+var leadingIndicatorPattern = regexp.MustCompile(beforeValuePattern + "([@%`!|>])")
+
+func quoteIndicatorHint(indicator string) string {
+	return "enclose a value that starts with " + indicator + " in quotes"
+}
+
+// leadingAsteriskPattern matches a value such as *.example.com. A real alias has a name without a dot.
+var leadingAsteriskPattern = regexp.MustCompile(beforeValuePattern + `\*(?:[\w-]*\.|[^\w-]|$)`)
 
 // findLeadingAsterisk returns the line of such a value, or 0. The parser may report the next line.
 func findLeadingAsterisk(lines []string, reported int) int {

@@ -171,6 +171,18 @@ func TestZeroWidthSpaceInValidYAML(t *testing.T) {
 	}
 }
 
+func TestValueThatStartsWithYAMLIndicator(t *testing.T) {
+	for _, value := range []string{"@app", "%app", "`app`", "!app", "|app", ">app"} {
+		for line, metadata := range map[int]string{3: "metadata: {name: " + value + "}", 4: "metadata:\n  name: " + value} {
+			files := validInputFiles(t)
+			files["topology.yaml"] = strings.Replace(inputTopology, "metadata: {name: db}", metadata, 1)
+			errs := validationProblems(t, files).Errors()
+			assert.Assert(t, len(errs) == 1, errs)
+			assert.Check(t, errs[0].Line == line && strings.Contains(errs[0].Hint, "starts with "+value[:1]), "%s: %v", metadata, errs)
+		}
+	}
+}
+
 func TestPatchInFlowStyleAfterByteOrderMark(t *testing.T) {
 	files := validInputFiles(t)
 	files["extra/kustomization.yaml"] = inputComponent + "patches: [{path: p.yaml, target: {kind: StatefulSet}}]\n"

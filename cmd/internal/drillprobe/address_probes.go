@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"os/exec"
+	"strconv"
 	"strings"
 	"time"
 
@@ -47,6 +48,9 @@ func NewAddressProbe(address string, rto time.Duration, secretEnvVars ...string)
 	if u.User != nil {
 		p.Name = redact.URLPasswords(u.Redacted())
 	}
+	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {
+		return p, fmt.Errorf("the port of %q must be between 1 and 65535", p.Name)
+	}
 	p.Check, err = probe(address, u)
 	return p, err
 }
@@ -80,7 +84,7 @@ func probeHTTP(ctx context.Context, address string) error {
 }
 
 func newTCPProbe(address string, u *url.URL) (drill.ProbeFunc, error) {
-	if _, _, err := net.SplitHostPort(u.Host); err != nil {
+	if _, port, err := net.SplitHostPort(u.Host); err != nil || port == "" {
 		return nil, fmt.Errorf("%q must have the form tcp://host:port", address)
 	}
 	return func(ctx context.Context, _ int) error {

@@ -40,6 +40,7 @@ func TestAddressProbe(t *testing.T) {
 	}
 	for _, address := range []string{
 		"", "shop", "ftp://shop", "http://", "tcp://shop", "dns://10.0.0.1", "exec:", "exec:no-such-program-anywhere",
+		"tcp://localhost:99999", "tcp://localhost:0", "tcp://localhost:", "http://localhost:65536/", "dns://127.0.0.1:99999/localhost",
 	} {
 		_, err := NewAddressProbe(address, time.Minute)
 		assert.Assert(t, err != nil, "%q", address)

@@ -172,7 +172,8 @@ configuration:
       - warn: ^pg_
         unless: ^pg_(checkpoint|create_subscription|maintain|monitor|read_all_(data|settings|stats)|signal_(autovacuum_worker|backend)|stat_scan_tables|use_reserved_connections|write_all_data)$
         reason: PostgreSQL 18 has no such predefined role
-    initialRoles: ^(pg_.*|certificate_users)$
+    initialRoles: "^(certificate_users|pg_(checkpoint|create_subscription|maintain|monitor|read_all_(data|settings|stats)|\
+      signal_(autovacuum_worker|backend)|stat_scan_tables|use_reserved_connections|write_all_data))$"
     defaultDatabase: postgres
     # The drivers take a read-only session for a standby. libpq can tell them apart with `primary`, but only from version 14.
     readWrite: {libpq: read-write, jdbc: primary}
