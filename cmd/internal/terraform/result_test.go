@@ -1,9 +1,12 @@
 package terraform_test
 
 import (
+	"encoding/json"
 	"maps"
+	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -260,4 +263,37 @@ func TestRenewalPeriodTriggersRolloutsInTime(t *testing.T) {
 	assert.Assert(t, time.Duration(slices.Max(slices.Collect(maps.Values(days)))+366+30)*24*time.Hour < certificates.RenewBefore)
 	topology.Spec.TLS.Mode = "disabled"
 	assert.Equal(t, terraform.RenewalPeriod(topology, start), "")
+}
+
+func TestRoleConnectionStringsNameEachRolesDatabase(t *testing.T) {
+	t.Parallel()
+	result := terraform.DesiredState(loadInput(t, map[string]string{"topology.yaml": `apiVersion: quorate.dev/v1alpha1
+kind: Topology
+metadata: {name: shop}
+spec:
+  profile: postgres
+  image: registry.example.com/postgres-patroni:17.12
+  sidecars: {etcd: {image: "registry.example.com/etcd:v3.6.16"}}
+  storage: {size: 10Gi, className: fast}
+  resources: {requests: {cpu: 1, memory: 1Gi}, limits: {memory: 1Gi}}
+  dns: {zone: shop.example.com}
+  databases: [{name: orders, owner: app}, {name: "web shop", owner: web}]
+  roles: [{name: app}, {name: web}, {name: "re@ports", database: orders}, {name: admin, database: postgres}]
+  regions:
+    - {name: r1, clusters: [{name: a, replicas: 1, zones: [a]}]}
+    - {name: r2, clusters: [{name: b, replicas: 1, zones: [b]}]}
+    - {name: r3, clusters: [{name: c, replicas: 1, zones: [c]}]}
+`}))
+	var uris map[string]string
+	assert.NilError(t, json.Unmarshal([]byte(result["role_connection_strings"]), &uris))
+	databases := map[string]string{}
+	for role, text := range uris {
+		// net/url cannot parse a list of hosts
+		uri, err := url.Parse(regexp.MustCompile(`,[^/]*`).ReplaceAllString(text, ""))
+		assert.NilError(t, err)
+		password, _ := uri.User.Password()
+		assert.Check(t, uri.User.Username() == role && password == "", text)
+		databases[role] = uri.Path
+	}
+	assert.DeepEqual(t, databases, map[string]string{"app": "/orders", "web": "/web shop", "re@ports": "/orders", "admin": "/postgres"})
 }
