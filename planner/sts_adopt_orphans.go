@@ -61,9 +61,9 @@ func findPodOrigin(state regions.ClusterState, pods []regions.PodState, recorded
 
 func originFromRevisions(state regions.ClusterState, pods []regions.PodState) podOrigin {
 	for _, pod := range pods {
-		i := slices.IndexFunc(state.LooseRevisions, func(r regions.Revision) bool { return r.Name == pod.Revision && r.Template != nil })
+		i := slices.IndexFunc(state.OrphanedRevisions, func(r regions.Revision) bool { return r.Name == pod.Revision && r.Template != nil })
 		if i >= 0 {
-			return podOrigin{normalizeTemplate(state.LooseRevisions[i].Template), pod.Revision}
+			return podOrigin{normalizeTemplate(state.OrphanedRevisions[i].Template), pod.Revision}
 		}
 	}
 	return podOrigin{}
@@ -164,7 +164,8 @@ func (p *pool) adoptingStatefulSet(ps *planState) *regions.StatefulSetState {
 	return &regions.StatefulSetState{
 		Name: p.name, Generation: 1, ObservedGeneration: 1, Replicas: size, Partition: size,
 		Parallel: fieldText(desired, "spec.podManagementPolicy") == "Parallel", CurrentRevision: revision, UpdateRevision: revision,
-		Revisions: p.cluster.state.LooseRevisions, ReplicasManagers: []string{RolloutManager}, PartitionManagers: []string{RolloutManager},
+		Revisions: p.cluster.state.OrphanedRevisions, ReplicasManagers: []string{RolloutManager},
+		PartitionManagers: []string{RolloutManager},
 	}
 }
 

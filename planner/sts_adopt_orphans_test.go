@@ -64,7 +64,7 @@ func TestTemplateForAdoptingOrphans(t *testing.T) {
 		{"no revision or recorded template", []regions.PodState{newOrphanedPod(0, "db-a", nil)}, nil, nil, "new"},
 	}
 	for _, tc := range cases {
-		state := regions.ClusterState{Cluster: "use1", Pods: tc.pods, LooseRevisions: tc.revisions}
+		state := regions.ClusterState{Cluster: "use1", Pods: tc.pods, OrphanedRevisions: tc.revisions}
 		object, err := planner.AdoptOrphans(state, statefulSetWithTemplate(minimalPodTemplate("new")), tc.previous)
 		assert.NilError(t, err, tc.name)
 		template, _ := object["spec"].(map[string]any)["template"].(map[string]any)
@@ -97,7 +97,7 @@ func TestPlanAdoptsOrphansWithoutRestarts(t *testing.T) {
 	in := w.buildInput()
 	for i := range in.Observed {
 		state := &in.Observed[i].State
-		state.LooseRevisions, state.StatefulSets = state.StatefulSets[0].Revisions, nil
+		state.OrphanedRevisions, state.StatefulSets = state.StatefulSets[0].Revisions, nil
 		for j := range state.Pods {
 			state.Pods[j].Orphaned = &regions.OrphanedPod{
 				Labels: planner.SelectorOf(desiredStatefulSet(in, state.Cluster)), PVCs: pvcNamesOfReplica(in, state.Pods[j].ID),

@@ -27,15 +27,15 @@ type ClusterState struct {
 	ReadPool string
 	// Terminating lists the names of the terminating StatefulSets, sorted.
 	Terminating []string
-	// LooseRevisions are the pools' orphaned ControllerRevisions, oldest first. They remain when a StatefulSet is deleted with
+	// OrphanedRevisions are the pools' orphaned ControllerRevisions, oldest first. They remain when a StatefulSet is deleted with
 	// --cascade=orphan.
-	LooseRevisions []Revision
-	PVCs           []PVCState       // PVCs, by name
-	RetainedPVCs   []RetainedVolume // retained PVCs, by name
-	Retained       []RetainedVolume // retained PVs that are not in RetainedPVCs (AddRetained); only read to list or delete them
-	Nodes          []NodeState      // by name; empty if listing nodes is forbidden
-	Stored         StateConfigMap
-	Lease          *LeaseState // nil if no run has acquired it
+	OrphanedRevisions []Revision
+	PVCs              []PVCState       // PVCs, by name
+	RetainedPVCs      []RetainedVolume // retained PVCs, by name
+	Retained          []RetainedVolume // retained PVs that are not in RetainedPVCs (AddRetained); only read to list or delete them
+	Nodes             []NodeState      // by name; empty if listing nodes is forbidden
+	Stored            StateConfigMap
+	Lease             *LeaseState // nil if no run has acquired it
 	// DNSServer is the state of the in-cluster DNS server; nil if the topology has none, or if it was not read (as in a watch).
 	DNSServer *DNSServerState
 	// Webhook is nil without spec.evictionWebhook, or if it was not read (as in a watch).

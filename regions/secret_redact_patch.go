@@ -112,7 +112,7 @@ func forceBlockStyle(n *yaml.Node) {
 
 var errTooManyAliases = errors.New("the YAML aliases expand to too many values")
 
-// expandAliases returns a copy of a node with all aliases expanded, up to maxAliasedNodes.
+// expandAliases returns a copy of a node with all aliases expanded, up to MaxAliasedNodes.
 func expandAliases(n *yaml.Node) (*yaml.Node, error) {
 	budget := MaxAliasedNodes
 	return copyExpandingAliases(n, 0, &budget)

@@ -29,8 +29,8 @@ const (
 
 // LeaseElector elects one writer with a Lease in the home cluster. While that cluster is unreachable, every process writes.
 type LeaseElector struct {
-	Home LeaseCluster
-	Tell func(event ElectionEvent, leader string) // receives each event; leader is set for EventStandby
+	Cluster LeaseCluster
+	OnEvent func(event ElectionEvent, leader string) // receives each event; leader is set for EventStandby
 }
 
 var _ Elector = LeaseElector{}
@@ -43,22 +43,22 @@ func (e LeaseElector) Lead(ctx context.Context, lead func(context.Context)) erro
 	defer fallback.Wait()
 	defer cancel()
 	fallback.Go(func() {
-		leadWhileLeaseClusterDown(ctx, e.Home.IsReachable, func(outageCtx context.Context) {
-			e.Tell(EventLeaseClusterUnreachable, "")
+		leadWhileLeaseClusterDown(ctx, e.Cluster.IsReachable, func(outageCtx context.Context) {
+			e.OnEvent(EventLeaseClusterUnreachable, "")
 			lead(outageCtx)
 			if ctx.Err() == nil {
-				e.Tell(EventLeaseClusterRecovered, "")
+				e.OnEvent(EventLeaseClusterRecovered, "")
 			}
 		})
 	})
-	e.Tell(EventCampaigning, "")
-	return e.Home.Elect(ctx, func(ctx context.Context) {
-		e.Tell(EventStartedLeading, "")
+	e.OnEvent(EventCampaigning, "")
+	return e.Cluster.Elect(ctx, func(ctx context.Context) {
+		e.OnEvent(EventStartedLeading, "")
 		lead(ctx)
 		if ctx.Err() != nil {
-			e.Tell(EventStoppedLeading, "")
+			e.OnEvent(EventStoppedLeading, "")
 		}
-	}, func(leader string) { e.Tell(EventStandby, leader) })
+	}, func(leader string) { e.OnEvent(EventStandby, leader) })
 }
 
 const (

@@ -56,7 +56,7 @@ func TestLeadsWhileLeaseClusterIsUnreachable(t *testing.T) {
 		}
 		h := &fakeLeaseCluster{elected: make(chan struct{})}
 		done := make(chan error)
-		go func() { done <- sync.LeaseElector{Home: h, Tell: recorder.recordEvent}.Lead(ctx, lead) }()
+		go func() { done <- sync.LeaseElector{Cluster: h, OnEvent: recorder.recordEvent}.Lead(ctx, lead) }()
 		assertLeadingAfter := func(after time.Duration, want bool) {
 			t.Helper()
 			time.Sleep(after)

@@ -110,8 +110,8 @@ type TargetCluster struct {
 	ClientUsesHTTP bool
 	// NeedsProfileApproval is true if commands only run after the profile's digest was read from the state ConfigMap.
 	NeedsProfileApproval bool
-	// AsksZoneCopy is true if replicas read their zone from labels that the API server copies to pods.
-	AsksZoneCopy bool
+	// ReadsZoneLabel is true if replicas read their zone from labels that the API server copies to pods.
+	ReadsZoneLabel bool
 	// CreatesNamespace is true if the namespace does not exist yet.
 	CreatesNamespace bool
 	// IsBeingRemoved is true if the cluster was removed from the topology file.

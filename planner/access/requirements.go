@@ -197,7 +197,7 @@ func (b *requirementsBuilder) addOverlayWrites(deletes bool) {
 			"list")
 	}
 	checked := "the namespace admits the pods"
-	if b.cluster.AsksZoneCopy {
+	if b.cluster.ReadsZoneLabel {
 		checked += " and that the API server copies zone labels to them"
 	}
 	b.addVerbs("to check with a dry run that "+checked+"; without this permission the check is skipped", true, coreGroup, "pods",

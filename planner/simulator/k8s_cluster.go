@@ -240,7 +240,7 @@ func (c *fakeCluster) buildState() regions.ClusterState {
 		state.StatefulSets = append(state.StatefulSets, s.observedState())
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.orphanedRevisions)) {
-		state.LooseRevisions = append(state.LooseRevisions, c.orphanedRevisions[name]...)
+		state.OrphanedRevisions = append(state.OrphanedRevisions, c.orphanedRevisions[name]...)
 	}
 	state.PVCs, state.RetainedPVCs, state.LoadBalancers = c.pvcStates(), c.retainedPVCStates(), c.loadBalancerStates()
 	state.Pods = slices.Grow(state.Pods, len(c.pods))

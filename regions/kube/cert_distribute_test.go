@@ -19,7 +19,7 @@ func TestUnpublishedDistributedCertificateIsDetected(t *testing.T) {
 	cluster, namespace := newSandboxNamespace(t)
 	scope := Scope{
 		Deployment: namespace, Namespace: namespace, Certificates: CertificatesWithKeys,
-		CertificatesBrought: true, CertificatesHandedOn: true, CertificatesIssued: []string{"node"},
+		CertificatesProvided: true, CertificatesHandedOn: true, CertificatesIssued: []string{"node"},
 	}
 	given := regions.CertificatesState{Trusted: "ca", Chains: map[string]string{"node": "former"}}
 	if err := cluster.PublishCertificates(t.Context(), scope, given); err != nil {

@@ -49,10 +49,10 @@ func (s certificateStore) readCertificateState(ctx context.Context, scope Scope)
 		return &regions.CertificatesState{}, err
 	}
 	state := certStateFromConfigMap(public)
-	if scope.Certificates == CertificatesWithKeys && scope.CertificatesBrought {
+	if scope.Certificates == CertificatesWithKeys && scope.CertificatesProvided {
 		state.Provided, err = s.readUserProvidedCerts(ctx, scope)
 	}
-	if err != nil || scope.Certificates == CertificatesPublic || scope.CertificatesBrought && len(scope.CertificatesIssued) == 0 {
+	if err != nil || scope.Certificates == CertificatesPublic || scope.CertificatesProvided && len(scope.CertificatesIssued) == 0 {
 		return state, err
 	}
 	if err = s.checkMountedSecret(ctx, scope, certDataDigest(public), state); err == nil && len(scope.CertificatesIssued) > 0 {

@@ -27,7 +27,7 @@ func buildClusterState(cluster string, scope Scope, info clusterInfo, l workload
 		state.Forbidden = append(state.Forbidden, regions.UnreadNodes)
 	}
 	statefulSets, terminating := splitTerminatingStatefulSets(l.statefulSets, scope.Pools)
-	state.Terminating, state.LooseRevisions = terminating, orphanedRevisions(l.revisions, scope.Pools)
+	state.Terminating, state.OrphanedRevisions = terminating, orphanedRevisions(l.revisions, scope.Pools)
 	for _, sts := range statefulSets {
 		state.StatefulSets = append(state.StatefulSets, toStatefulSetState(sts, l.revisions))
 	}

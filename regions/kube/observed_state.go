@@ -39,8 +39,8 @@ type Scope struct {
 	DNSServer *DNSServerScope
 	// Certificates selects how much of the replicas' certificates is read.
 	Certificates CertificateReadLevel
-	// CertificatesBrought means that the certificates are user-provided instead of issued by quorate.
-	CertificatesBrought bool
+	// CertificatesProvided means that the certificates are user-provided instead of issued by quorate.
+	CertificatesProvided bool
 	// CertificatesIssued lists the certificates that cert-manager issues, each in its own Secret. It is empty if one Secret holds them
 	// all.
 	CertificatesIssued []string

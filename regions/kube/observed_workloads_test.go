@@ -35,7 +35,7 @@ func TestListWorkloadsRetriesDuringOrphanDeletion(t *testing.T) {
 			assert.NilError(t, err)
 			state := buildClusterState("use1", Scope{Pools: []string{"db"}}, clusterInfo{}, l)
 			assert.Equal(t, len(state.OrphanedPods("db")), 1)
-			assert.Equal(t, len(state.LooseRevisions), 1)
+			assert.Equal(t, len(state.OrphanedRevisions), 1)
 		})
 	}
 }

@@ -159,7 +159,7 @@ func (a dnsSyncCmd) newLeaderElector(w *session.Clusters, name string, known *se
 	}
 	leaseCluster := w.DeploymentDNS().NewLeaderElector(name, known.ConnectorFor(name), id)
 	lease := fmt.Sprintf("Lease %s/%s in %s", w.Scopes[name].Namespace, regions.DNSSyncLeaseName(w.Topology.Metadata.Name), name)
-	return sync.LeaseElector{Home: leaseCluster, Tell: func(turn sync.ElectionEvent, leader string) {
+	return sync.LeaseElector{Cluster: leaseCluster, OnEvent: func(turn sync.ElectionEvent, leader string) {
 		fmt.Fprintln(a.err, describeElectionEvent(turn, name, lease, leader, describeSyncTargets(targets)))
 	}}, nil
 }

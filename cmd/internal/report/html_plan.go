@@ -185,10 +185,10 @@ func describeFaultTolerance(h *rollout.Health) string {
 }
 
 // faultToleranceStyle returns the style for a level of fault tolerance. Unavailability during installation is not shown as an error.
-func faultToleranceStyle(h *rollout.Health, goalInForce bool) styleClass {
+func faultToleranceStyle(h *rollout.Health, goalApplies bool) styleClass {
 	e := h.FaultTolerance
 	switch {
-	case h.IsUnknown, !goalInForce && !e.HasQuorum():
+	case h.IsUnknown, !goalApplies && !e.HasQuorum():
 		return stylePlain
 	case !e.HasQuorum():
 		return styleBad

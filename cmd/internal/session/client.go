@@ -163,7 +163,7 @@ func newClusterScope(d *Deployment, c regions.Cluster, readOnly bool) kube.Scope
 		Proxies: d.Topology.Spec.Endpoints != nil,
 	}
 	if d.Topology.MountsCertificates() {
-		scope.Certificates, scope.CertificatesBrought = kube.CertificatesPublic, d.Topology.HasExternalCertificates()
+		scope.Certificates, scope.CertificatesProvided = kube.CertificatesPublic, d.Topology.HasExternalCertificates()
 		scope.CertificatesIssued, scope.CertificatesHandedOn = d.certManagerFiles(), regions.DistributesCertificates(d.Topology)
 		scope.CertificatesIssuer = d.Topology.Issuer()
 	}
@@ -235,7 +235,7 @@ func (w *Clusters) EnableSecretReads() {
 // cert-manager. No private key is read.
 func EnableCertMountChecks(w *Clusters) {
 	for name, scope := range w.Scopes {
-		if scope.Certificates == kube.CertificatesPublic && (!scope.CertificatesBrought || len(scope.CertificatesIssued) > 0) {
+		if scope.Certificates == kube.CertificatesPublic && (!scope.CertificatesProvided || len(scope.CertificatesIssued) > 0) {
 			scope.Certificates = kube.CertificatesMounted
 			w.Scopes[name] = scope
 		}

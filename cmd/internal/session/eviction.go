@@ -123,7 +123,7 @@ func (e *Evictor) openClusters(text string) (*Clusters, error) {
 	}
 	for name, scope := range w.Scopes {
 		scope.Proxies = false
-		if name == e.Local.Name() && scope.Certificates == kube.CertificatesPublic && !scope.CertificatesBrought {
+		if name == e.Local.Name() && scope.Certificates == kube.CertificatesPublic && !scope.CertificatesProvided {
 			scope.Certificates = kube.CertificatesMounted // for the check certificate-secret
 		}
 		w.Scopes[name] = scope

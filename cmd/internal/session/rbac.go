@@ -29,8 +29,8 @@ func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 	return access.TargetCluster{
 		HostNetwork: d.Topology.UsesHostNetwork(), ProbeLoadBalancer: d.Topology.UsesLoadBalancers(), ReadPool: d.Topology.ReadPool(),
 		Deployment: d.Topology.Metadata.Name, Namespace: c.Namespace, Objects: d.Desired[c.Name],
-		AsksZoneCopy: d.Topology.Spec.Locality.Zone == "podLabel",
-		Secure:       d.Topology.MountsCertificates(), BringsCertificates: d.Topology.HasExternalCertificates(),
+		ReadsZoneLabel: d.Topology.Spec.Locality.Zone == "podLabel",
+		Secure:         d.Topology.MountsCertificates(), BringsCertificates: d.Topology.HasExternalCertificates(),
 		CertificatesIssued: d.certManagerFiles(), CertificatesHandedOn: regions.DistributesCertificates(d.Topology),
 		UsesUserCertificates: regions.HasRegionExpansion(d.Topology) && d.Topology.Spec.TLS.Mode == regions.TLSSecret,
 		KeepsCA:              d.Topology.IssuesCertificates() && slices.Contains(d.Topology.CAClusters(), c.Name),
