@@ -27,7 +27,7 @@ func ensureCertificates(ps *planState, b *planBuilder) {
 	issueDueCertificates(ps, b, present, target)
 	rotateCA(ps, b, target)
 	expiry := certificates.EarliestCAExpiry(ps.clusterStates)
-	if kept, _ := certificates.Parse([]byte(ps.CA.Retained)); expiry.IsZero() && len(kept) > 0 { // a reinstallation or a restore
+	if kept, _ := regions.ParseCertificates([]byte(ps.CA.Retained)); expiry.IsZero() && len(kept) > 0 { // a reinstallation or a restore
 		expiry = kept[0].NotAfter
 	}
 	switch {

@@ -10,9 +10,6 @@ import (
 	"quorate.dev/quorate/planner/safety/evidence"
 )
 
-// EvidenceLog records which of the query results in an Input are known, and why the others are not.
-type EvidenceLog = evidence.Log
-
 // UnknownResult is a safety check that could not be evaluated, because its evidence is not known.
 type UnknownResult struct {
 	Check    string          `json:"check"`

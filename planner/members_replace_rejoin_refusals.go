@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/texts"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
@@ -115,7 +115,7 @@ func commandsForLostVoters(r replacement, connected, down regions.DatabaseMember
 func (ps *planState) versionBlockingAdd(members []regions.ReplicaID) (version, fixedIn string, known bool) {
 	known = true
 	for _, id := range members {
-		version = kustomize.VersionOf(ps.observe(id).Pod.Image)
+		version = profiles.ImageVersion(ps.observe(id).Pod.Image)
 		fixedIn, exact := ps.Profile.Members.Recovery.MinVersionForDegradedAdd(version)
 		if fixedIn != "" {
 			return version, fixedIn, true

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/planner/database/diagnosis"
 	"quorate.dev/quorate/planner/database/leadership"
 	"quorate.dev/quorate/planner/database/participation"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 
@@ -160,7 +161,7 @@ type Input struct {
 	QueriesSkippedIn []string
 	// Evidence says which of the query results above are known. If it is nil, each counts as complete, and only the engine notices
 	// that one is missing.
-	Evidence EvidenceLog
+	Evidence evidence.Log
 	// AssumeSafe names the safety checks whose unknown results the user overrides (see AssumableChecks).
 	AssumeSafe []string
 	// ExpectsOutage lets the repair of a sick replica stop it although the database needs it.

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/load"
 )
@@ -157,7 +157,7 @@ func (ps *planState) irreversibleUpgradeReason() string {
 		return ""
 	}
 	for _, u := range ps.imageChanges() {
-		before, after := semver.MajorMinor(kustomize.VersionOf(u.from)), semver.MajorMinor(kustomize.VersionOf(u.to))
+		before, after := semver.MajorMinor(profiles.ImageVersion(u.from)), semver.MajorMinor(profiles.ImageVersion(u.to))
 		if before != "" && semver.Compare(before, after) < 0 {
 			return ps.Profile.Name + " cannot be downgraded to " + before + " once all replicas run " + after
 		}

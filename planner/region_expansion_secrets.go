@@ -176,7 +176,7 @@ func (ps *planState) hostnamesDuringExpansion(id regions.ReplicaID) []string {
 }
 
 func leafCertificate(chain string) *x509.Certificate {
-	if all, err := certificates.Parse([]byte(chain)); err == nil && len(all) > 0 {
+	if all, err := regions.ParseCertificates([]byte(chain)); err == nil && len(all) > 0 {
 		return all[0]
 	}
 	return nil

@@ -8,7 +8,6 @@ import (
 
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/texts"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/kustomize/startup"
 	"quorate.dev/quorate/regions"
 )
@@ -101,7 +100,7 @@ func refuseTLSChangeDuringExpansion(ps *planState, b *planBuilder, p *pool) {
 func refuseVersionTooOldForTLS(b *planBuilder, p *pool, pods startup.PodTemplate, start startup.Invocation) {
 	since := start.Known.CommandLine.TLS.Since
 	for _, c := range pods.Spec.Containers {
-		if version := kustomize.VersionOf(c.Image); c.Name == start.Container && version != "" && isOlderVersion(version, since) {
+		if version := profiles.ImageVersion(c.Image); c.Name == start.Container && version != "" && isOlderVersion(version, since) {
 			b.addRefusal(Refusal{
 				Code: "certificates-later", Cluster: p.cluster.name,
 				Message: fmt.Sprintf("%s: quorate can manage certificates only for %s %s or later, but the image is %s", p.cluster.name,

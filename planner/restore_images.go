@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/texts"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
@@ -51,7 +50,7 @@ func (ps *planState) imageOfCurrentVolumes(state regions.ClusterState) string {
 		}
 	}
 	return slices.MaxFunc(append(knownImages(images...), ""), func(a, b string) int {
-		return semver.Compare(kustomize.VersionOf(a), kustomize.VersionOf(b))
+		return semver.Compare(profiles.ImageVersion(a), profiles.ImageVersion(b))
 	})
 }
 
@@ -117,7 +116,7 @@ func refuseIncompatibleImage(ps *planState, b *planBuilder) {
 
 // describeIncompatibility returns "" if the second image can start on the data of the first.
 func describeIncompatibility(path *profiles.UpgradePath, change imageChange) string {
-	from, to := kustomize.VersionOf(change.from), kustomize.VersionOf(change.to)
+	from, to := profiles.ImageVersion(change.from), profiles.ImageVersion(change.to)
 	_, digest, hasDigest := strings.Cut(change.from, "@")
 	switch {
 	case change.from == change.to, hasDigest && strings.HasSuffix(change.to, "@"+digest):

@@ -10,7 +10,6 @@ import (
 	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
@@ -143,7 +142,7 @@ func dataVersionEvidence(ps *planState, _ *Plan, s Step) []evidence.Kind {
 }
 
 func isMinorDowngrade(u imageChange) bool {
-	from, to := semver.MajorMinor(kustomize.VersionOf(u.from)), semver.MajorMinor(kustomize.VersionOf(u.to))
+	from, to := semver.MajorMinor(profiles.ImageVersion(u.from)), semver.MajorMinor(profiles.ImageVersion(u.to))
 	return from != "" && to != "" && semver.Compare(to, from) < 0
 }
 
@@ -151,7 +150,7 @@ func isMinorDowngrade(u imageChange) bool {
 func refuseDowngradeAfterFinalize(ps *planState, b *planBuilder) {
 	data := semver.MajorMinor("v" + ps.DataVersion)
 	for _, u := range ps.imageChanges() {
-		if to := kustomize.VersionOf(u.to); data != "" && isMinorDowngrade(u) && semver.Compare(semver.MajorMinor(to), data) < 0 {
+		if to := profiles.ImageVersion(u.to); data != "" && isMinorDowngrade(u) && semver.Compare(semver.MajorMinor(to), data) < 0 {
 			b.addRefusal(Refusal{
 				Code: "finalized",
 				Message: fmt.Sprintf("cannot downgrade to %s: the upgrade to %s is finalized, and older versions cannot read the data",

@@ -8,7 +8,6 @@ import (
 	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
@@ -22,7 +21,7 @@ func checkUpgradePath(ps *planState, b *planBuilder) {
 	title := cmp.Or(ps.Profile.CommandLine.Title, ps.Profile.Name)
 	noteUnknownTemplates(ps, b)
 	for _, u := range ps.imageChanges() {
-		from, to := kustomize.VersionOf(u.from), kustomize.VersionOf(u.to)
+		from, to := profiles.ImageVersion(u.from), profiles.ImageVersion(u.to)
 		switch v := evaluateUpgradePath(rules.Path, from, to); {
 		case v.intermediate != "":
 			b.addRefusal(Refusal{

@@ -9,7 +9,6 @@ import (
 	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/regions"
 )
 
@@ -55,7 +54,7 @@ func UnfinalizedUpgrade(t *regions.Topology, states []regions.ClusterState) (*re
 // one. An image whose tag shows no version may be newer.
 func (ps *planState) raisesDataVersion() (from string, raises bool) {
 	for _, u := range ps.imageChanges() {
-		before, after := semver.MajorMinor(kustomize.VersionOf(u.from)), semver.MajorMinor(kustomize.VersionOf(u.to))
+		before, after := semver.MajorMinor(profiles.ImageVersion(u.from)), semver.MajorMinor(profiles.ImageVersion(u.to))
 		if before != "" && after != "" && semver.Compare(before, after) >= 0 {
 			continue
 		}
@@ -155,7 +154,7 @@ func (ps *planState) plannedVersion() string {
 		if p.template == nil {
 			image = p.runningImage()
 		}
-		version = cmp.Or(version, semver.MajorMinor(kustomize.VersionOf(image)))
+		version = cmp.Or(version, semver.MajorMinor(profiles.ImageVersion(image)))
 	}
 	return strings.TrimPrefix(version, "v")
 }

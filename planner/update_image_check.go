@@ -9,7 +9,6 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/texts"
-	"quorate.dev/quorate/kustomize"
 )
 
 // checkUpdatedImages runs the profile's image check before anything is applied, for each pool in which a running replica gets another
@@ -82,9 +81,9 @@ func checkSidecarUpgrades(ps *planState, b *planBuilder) {
 }
 
 func checkSidecarUpgrade(b *planBuilder, sidecar profiles.Sidecar, running []string, image string) {
-	to := kustomize.VersionOf(image)
+	to := profiles.ImageVersion(image)
 	isNewer := func(from string) bool {
-		return semver.Compare(semver.MajorMinor(kustomize.VersionOf(from)), semver.MajorMinor(to)) > 0
+		return semver.Compare(semver.MajorMinor(profiles.ImageVersion(from)), semver.MajorMinor(to)) > 0
 	}
 	if to != "" && len(lists.Filter(running, isNewer)) == len(running) {
 		b.addRefusal(Refusal{
@@ -93,11 +92,11 @@ func checkSidecarUpgrade(b *planBuilder, sidecar profiles.Sidecar, running []str
 		})
 	}
 	for _, from := range lists.Difference(running, []string{image}) {
-		switch v := evaluateUpgradePath(sidecar.UpgradePath, kustomize.VersionOf(from), to); {
+		switch v := evaluateUpgradePath(sidecar.UpgradePath, profiles.ImageVersion(from), to); {
 		case v.intermediate != "":
 			b.addRefusal(Refusal{
 				Code:    "skipped-version",
-				Message: fmt.Sprintf("sidecar %s cannot be upgraded directly from %s to %s", sidecar.Name, kustomize.VersionOf(from), to),
+				Message: fmt.Sprintf("sidecar %s cannot be upgraded directly from %s to %s", sidecar.Name, profiles.ImageVersion(from), to),
 				Hint:    "upgrade the sidecar to " + describeIntermediateRelease(v.intermediate) + " first",
 			})
 		case v.unknown:

@@ -6,12 +6,11 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/internal/profiles"
-	"quorate.dev/quorate/kustomize"
 )
 
 func etcdRecoveryHooks(t *testing.T) profiles.Recovery {
 	t.Helper()
-	profile, err := kustomize.LoadProfile("etcd")
+	profile, err := profiles.Load("etcd", profiles.ConnectionOptions{AdvertisedScheme: "http"})
 	assert.NilError(t, err)
 	return *profile.Members.Recovery
 }

@@ -8,13 +8,13 @@ import (
 
 	"gotest.tools/v3/assert"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 )
 
 // The fixtures follow CockroachDB's CLI columns (pkg/cli/node.go) and licence metric (pkg/server/license).
 func TestFinalizationBlockersAreDetected(t *testing.T) {
 	t.Parallel()
-	p, err := kustomize.LoadProfile("cockroachdb")
+	p, err := profiles.Load("cockroachdb", profiles.ConnectionOptions{AdvertisedScheme: "http"})
 	assert.NilError(t, err)
 	const nodes = `id,address,sql_address,build,started_at,updated_at,locality,is_available,is_live
 1,a:26257,a:26257,v25.4.1,2026-01-02 03:03:05 +0000 UTC,2026-01-02 03:04:05 +0000 UTC,"region=eu,zone=a",true,true
@@ -40,7 +40,7 @@ func TestFinalizationBlockersAreDetected(t *testing.T) {
 // Users must not be told to decommission a temporarily unavailable node, because it could then never rejoin.
 func TestUnavailableReplicaIsNotABlocker(t *testing.T) {
 	t.Parallel()
-	p, err := kustomize.LoadProfile("cockroachdb")
+	p, err := profiles.Load("cockroachdb", profiles.ConnectionOptions{AdvertisedScheme: "http"})
 	assert.NilError(t, err)
 	const nodes = `id,address,sql_address,build,started_at,updated_at,locality,is_available,is_live
 1,bank-0.use1.bank.example.com:26257,a:26257,v25.4.1,2026-01-02 03:03:05 +0000 UTC,2026-01-02 03:04:05 +0000 UTC,"region=us,zone=a",true,true
@@ -57,7 +57,7 @@ func TestUnavailableReplicaIsNotABlocker(t *testing.T) {
 // A missing table or column causes one warning per query. A setting that the version does not have yet causes none.
 func TestFailedBlockerQueriesWarnOnce(t *testing.T) {
 	t.Parallel()
-	p, err := kustomize.LoadProfile("cockroachdb")
+	p, err := profiles.Load("cockroachdb", profiles.ConnectionOptions{AdvertisedScheme: "http"})
 	assert.NilError(t, err)
 	for text, want := range map[string]int{
 		`exit 1: ERROR: relation "crdb_internal.node_metrics" does not exist`:               4,

@@ -33,7 +33,7 @@ type waitSpec struct {
 	// interruptible means that the wait changes and completes nothing, so a stop request may end it.
 	interruptible bool
 	// reason, if not nil, points to the user action or maintenance window that the last evaluation waits for.
-	reason *WaitReason
+	reason *planner.WaitReason
 }
 
 // dnsPollInterval is needed because DNS records cannot be watched.

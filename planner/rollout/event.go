@@ -26,18 +26,18 @@ const (
 
 // Event reports the progress of a run.
 type Event struct {
-	Time    time.Time     `json:"time"`
-	Type    EventType     `json:"type"`
-	Run     string        `json:"run"`
-	Step    string        `json:"step,omitempty"`
-	Kind    string        `json:"kind,omitempty"`
-	Cluster string        `json:"cluster,omitempty"`
-	Number  int           `json:"number,omitempty"` // the step's position, from 1
-	Total   int           `json:"total,omitempty"`
-	Message string        `json:"message,omitempty"`
-	Elapsed time.Duration `json:"elapsed_ns,omitempty"` // since the step began or, for run_end, the run
-	Health  *Health       `json:"health,omitempty"`     // set for health events
-	Awaits  WaitReason    `json:"awaits,omitempty"`     // set for a step_wait on a user or a maintenance window
+	Time    time.Time          `json:"time"`
+	Type    EventType          `json:"type"`
+	Run     string             `json:"run"`
+	Step    string             `json:"step,omitempty"`
+	Kind    string             `json:"kind,omitempty"`
+	Cluster string             `json:"cluster,omitempty"`
+	Number  int                `json:"number,omitempty"` // the step's position, from 1
+	Total   int                `json:"total,omitempty"`
+	Message string             `json:"message,omitempty"`
+	Elapsed time.Duration      `json:"elapsed_ns,omitempty"` // since the step began or, for run_end, the run
+	Health  *Health            `json:"health,omitempty"`     // set for health events
+	Awaits  planner.WaitReason `json:"awaits,omitempty"`     // set for a step_wait on a user or a maintenance window
 	// Code identifies a note that is a warning, or the end of a restore that has stopped at a gap.
 	Code string `json:"code,omitempty"`
 	// Checks is set for the run_end of a run that a repeated safety check stopped.
@@ -47,16 +47,6 @@ type Event struct {
 	// CanContinueWithout reports whether re-running the command now would continue without that cluster.
 	CanContinueWithout bool `json:"without,omitempty"`
 }
-
-// WaitReason is what a step waits for other than the clusters: a user or a maintenance window.
-type WaitReason = planner.WaitReason
-
-// The reasons for which a step can wait.
-const (
-	AwaitsResume   = planner.AwaitResume   // the deployment is paused: `quorate resume`
-	AwaitsApproval = planner.AwaitApproval // the region is in rollout.approve: `quorate approve REGION`
-	AwaitsWindow   = planner.AwaitWindow   // the next window in rollout.windows
-)
 
 // Health is the status of all replicas at one moment, according to their pods. It is informational: no step depends on it.
 type Health struct {

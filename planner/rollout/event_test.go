@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/planner"
 )
 
 // Every event type, replica state and wait reason must be on the reference page.
@@ -46,7 +48,7 @@ func TestEventsAreDocumented(t *testing.T) {
 	if found != 17 {
 		t.Errorf("%d event constants in event.go, want 10 types and 7 states", found)
 	}
-	for _, awaited := range []WaitReason{AwaitsResume, AwaitsApproval, AwaitsWindow} {
+	for _, awaited := range []planner.WaitReason{planner.AwaitResume, planner.AwaitApproval, planner.AwaitWindow} {
 		if !strings.Contains(string(page), "| `"+string(awaited)+"` |") {
 			t.Errorf("docs/reference/events.md does not mention %q", awaited)
 		}

@@ -26,25 +26,25 @@ var errNeedsApproval = errors.New("the run is waiting for `quorate resume`, an a
 
 // pendingApproval returns the resume, approval or maintenance window that the step must wait for, or "". Only a pause stops a rollback,
 // or the repair of stuck or missing replicas.
-func (g disruptionGuard) pendingApproval(v clusterSnapshot, targets []regions.ReplicaID) (WaitReason, string) {
+func (g disruptionGuard) pendingApproval(v clusterSnapshot, targets []regions.ReplicaID) (planner.WaitReason, string) {
 	if g.step.Traits().IsPlannedOutage {
 		return "", "" // the user starts it by hand, and the check "pause" stops it
 	}
 	states, rollout := g.run.statesWithMajorityApprovals(v), g.run.Topology.Spec.Rollout
 	if by := g.run.describePause(v); by != "" && !g.policy.ignorePause {
-		return AwaitsResume, "`quorate resume`: " + by
+		return planner.AwaitResume, "`quorate resume`: " + by
 	}
 	if g.run.By.Reverts != "" || v.areAll(targets, replicas.Replica.IsStuck) || g.classify(v, targets).Skips(disruption.AwaitApproval) {
 		return "", ""
 	}
 	region := g.policy.approvalRegion
 	if slices.Contains(rollout.Approve, region) && !regions.IsRegionApproved(states, region, g.run.Run) {
-		return AwaitsApproval, fmt.Sprintf("`quorate approve %s` (required by rollout.approve)%s", region,
+		return planner.AwaitApproval, fmt.Sprintf("`quorate approve %s` (required by rollout.approve)%s", region,
 			describeMinorityApproval(v.sortedStates(),
 				region, g.run.Run))
 	}
 	if opens := rollout.NextWindowStart(g.run.Now()); !opens.IsZero() {
-		return AwaitsWindow, "the next maintenance window (rollout.windows), which opens at " + opens.Format(time.RFC3339)
+		return planner.AwaitWindow, "the next maintenance window (rollout.windows), which opens at " + opens.Format(time.RFC3339)
 	}
 	return "", ""
 }
@@ -87,7 +87,7 @@ func errPaused(by string) error {
 // After a wait, it repeats all safety checks.
 func (g disruptionGuard) waitForApproval(ctx context.Context, targets []regions.ReplicaID) error {
 	g.policy.ignorePause = false // a replacement that is still waiting here has not started, so a pause applies
-	var awaits WaitReason
+	var awaits planner.WaitReason
 	waited := false
 	err := g.waiter().pollUntil(ctx, waitSpec{
 		clusters: g.run.activeClusters(), timeout: approvalTimeout, pollInterval: approvalPollInterval, interruptible: true,

@@ -140,7 +140,7 @@ func advisedCommand(advice, printedBy string) string {
 // runForAdvice runs a plan, and returns what the output tells the operator to do. It returns "" if the command is complete.
 func (f *testSimulator) runForAdvice(c *preparedRun) string {
 	c.onEvent = func(e rollout.Event) {
-		if e.Awaits == rollout.AwaitsResume && strings.Contains(e.Message, "`quorate resume`") {
+		if e.Awaits == planner.AwaitResume && strings.Contains(e.Message, "`quorate resume`") {
 			time.AfterFunc(time.Minute, f.clearPause)
 		}
 	}

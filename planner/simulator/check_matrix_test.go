@@ -244,7 +244,7 @@ func (f *testSimulator) runTrial(k commandCase, trial checkTrial, h hazard, dete
 	if f.clearQueryFaults(); trial.moment == duringPause {
 		f.mutateLocked(f.pauseDeployment)
 		s.onEvent = func(e rollout.Event) {
-			if e.Awaits == rollout.AwaitsResume && s.pausedAt == 0 {
+			if e.Awaits == planner.AwaitResume && s.pausedAt == 0 {
 				s.pausedAt = len(s.events)
 				time.AfterFunc(time.Second, func() { introduce(); f.clearPause() })
 			}

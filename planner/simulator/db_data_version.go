@@ -7,7 +7,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/internal/lists"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -50,7 +50,7 @@ func AssumeDataIsReadable(f *Simulator, desired planner.Input) {
 		for _, sts := range lists.Filter(objects, func(o map[string]any) bool { return regions.IsKind(o, "StatefulSet") }) {
 			spec, _ := sts["spec"].(map[string]any)
 			template, _ := spec["template"].(map[string]any)
-			versions = append(versions, kustomize.VersionOf(planner.DatabaseImage(template, desired.Topology, desired.Profile)))
+			versions = append(versions, profiles.ImageVersion(planner.DatabaseImage(template, desired.Topology, desired.Profile)))
 		}
 	}
 	if len(versions) > 0 {

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
 )
 
@@ -136,7 +136,7 @@ func runsVersionBefore(d *fakeEtcd, id regions.ReplicaID, releases ...string) bo
 	if p == nil {
 		return false
 	}
-	version := kustomize.VersionOf(p.image)
+	version := profiles.ImageVersion(p.image)
 	return version != "" && slices.ContainsFunc(releases, func(release string) bool {
 		return semver.Compare(version, release) < 0 && (release == releases[0] || semver.MajorMinor(version) == semver.MajorMinor(release))
 	})

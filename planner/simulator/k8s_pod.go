@@ -8,7 +8,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"quorate.dev/quorate/dns"
-	"quorate.dev/quorate/kustomize"
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -108,7 +108,7 @@ func (s *fakeStatefulSet) createPod(ordinal int, revision string) {
 		revision: revision, phase: "Pending", unreadySince: s.sim.now(),
 		image: s.sim.databaseImage(s.revisionTemplate(revision)),
 	}
-	p.minorVersion = semver.MajorMinor(kustomize.VersionOf(p.image))
+	p.minorVersion = semver.MajorMinor(profiles.ImageVersion(p.image))
 	s.pods[s.podName(ordinal)] = p
 	s.ensurePVCs(p.id)
 	s.sim.logf("%s created at %s", p.id, revision)

@@ -202,7 +202,7 @@ func (o *simulatedUser) retryFollowingHints(call commandLine) {
 			o.injectRandomInterruption(c)
 		}
 		c.onEvent = func(e rollout.Event) {
-			if e.Awaits == rollout.AwaitsResume {
+			if e.Awaits == planner.AwaitResume {
 				o.clusters["north"].stateConfigMap.Control.Pause = nil // quorate resume
 			}
 		}

@@ -117,7 +117,7 @@ func (f *testSimulator) rotateLostCAWithCrash(w testTopology, inProgress bool, c
 	f.assertTrustBundleRecorded()
 	for _, name := range f.clusterNames() {
 		state := f.clusters[name].certificates
-		if trusted, err := certificates.Parse([]byte(state.Trusted)); err != nil || len(trusted) != 1 ||
+		if trusted, err := regions.ParseCertificates([]byte(state.Trusted)); err != nil || len(trusted) != 1 ||
 			(certificates.MajorityTrust{Trusted: state.Trusted}).IncludesAny(f.lostCA) {
 			f.t.Errorf("%s trusts %d CAs at the end (%v)\n%s", name, len(trusted), err, f.logTail())
 		}
@@ -153,7 +153,7 @@ func (f *testSimulator) assertCARotated() {
 	f.t.Helper()
 	for _, name := range f.clusterNames() {
 		state := f.clusters[name].certificates
-		if trusted, err := certificates.Parse([]byte(state.Trusted)); err != nil || len(trusted) != 1 || state.Generation != 3 {
+		if trusted, err := regions.ParseCertificates([]byte(state.Trusted)); err != nil || len(trusted) != 1 || state.Generation != 3 {
 			f.t.Errorf("%s trusts %d CAs in generation %d (%v)\n%s", name, len(trusted), state.Generation, err, f.logTail())
 		}
 	}

@@ -24,7 +24,7 @@ func (f *testSimulator) runAndPauseAt(c *preparedRun, matches func(rollout.Event
 			paused = true
 			f.pauseDeployment() // events are delivered with the simulator's mutex held
 		}
-		if e.Awaits == rollout.AwaitsResume {
+		if e.Awaits == planner.AwaitResume {
 			c.cancel() // do not simulate the seven-day wait
 		}
 	}

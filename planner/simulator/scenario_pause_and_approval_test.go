@@ -68,7 +68,7 @@ func TestApprovalCoversOnlyNamedRegion(t *testing.T) {
 		c := f.prepareApply(two, "update")
 		waited := ""
 		c.onEvent = func(e rollout.Event) {
-			if e.Awaits == rollout.AwaitsApproval && waited == "" {
+			if e.Awaits == planner.AwaitApproval && waited == "" {
 				waited = e.Cluster
 				f.clock.Go(func() { f.approveRun([]string{"r-west", "r-east"}, "update") })
 			}

@@ -191,7 +191,7 @@ func TestUpdateRespectsMaintenanceWindows(t *testing.T) {
 		c := f.prepareApply(two, "update")
 		waited := false
 		c.onEvent = func(e rollout.Event) {
-			waited = waited || e.Awaits == rollout.AwaitsWindow
+			waited = waited || e.Awaits == planner.AwaitWindow
 			if e.Type == rollout.EventStepDone && e.Kind == "partition" && !e.Time.Before(opens.Add(6*time.Minute)) &&
 				e.Time.Before(reopens) {
 				t.Errorf("%s ended at %s, after the window of %s", e.Step, e.Time, opens)

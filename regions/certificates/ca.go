@@ -70,7 +70,7 @@ func truncateCommonName(name string) string { return name[:min(len(name), 40)] }
 
 // ReadCA parses a PEM CA certificate, optionally followed by its issuers, and its private key.
 func ReadCA(certificate, key []byte) (*CA, error) {
-	chain, err := Parse(texts.Decode(certificate)) // only quorate reads the CA
+	chain, err := regions.ParseCertificates(texts.Decode(certificate)) // only quorate reads the CA
 	if err != nil {
 		return nil, err
 	}
@@ -195,6 +195,3 @@ func Encode(chain []*x509.Certificate) []byte {
 	}
 	return out.Bytes()
 }
-
-// Parse parses PEM certificates with [regions.ParseCertificates].
-func Parse(data []byte) ([]*x509.Certificate, error) { return regions.ParseCertificates(data) }

@@ -5,12 +5,14 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"quorate.dev/quorate/regions"
 )
 
 // NewKeylessCA returns a CA whose key is permanently lost, from the replicas' PEM trust bundle. It cannot sign, and stays trusted until all
 // certificates are reissued by the next CA.
 func NewKeylessCA(trusted string) (*CA, error) {
-	chain, err := Parse([]byte(trusted))
+	chain, err := regions.ParseCertificates([]byte(trusted))
 	if err == nil && len(chain) == 0 {
 		err = errors.New("cannot determine which CAs the replicas trust")
 	}

@@ -202,7 +202,8 @@ func TestCARoundTripAndKeyRedaction(t *testing.T) {
 			t.Errorf("%s was accepted as a CA", name)
 		}
 	}
-	if chain, err := certificates.Parse(pair.Certificate); err != nil || !chain[0].IsCA || chain[0].KeyUsage&x509.KeyUsageCertSign == 0 {
+	if chain, err := regions.ParseCertificates(pair.Certificate); err != nil || !chain[0].IsCA ||
+		chain[0].KeyUsage&x509.KeyUsageCertSign == 0 {
 		t.Errorf("the CA's certificate is %v, %v", chain, err)
 	}
 }

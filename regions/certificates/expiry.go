@@ -86,7 +86,7 @@ func HaveExpired(states []regions.ClusterState, now time.Time) bool {
 
 // HasExpiredCA reports whether a PEM trust bundle has a CA that has expired.
 func HasExpiredCA(trusted string, now time.Time) bool {
-	parsed, _ := Parse([]byte(trusted)) // an unreadable bundle is reported elsewhere
+	parsed, _ := regions.ParseCertificates([]byte(trusted)) // an unreadable bundle is reported elsewhere
 	for _, ca := range parsed {
 		if now.After(ca.NotAfter) {
 			return true

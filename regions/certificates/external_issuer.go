@@ -55,7 +55,7 @@ func Bundle(texts ...string) string {
 	var out strings.Builder
 	seen := map[string]bool{}
 	for _, text := range texts {
-		parsed, err := Parse([]byte(text))
+		parsed, err := regions.ParseCertificates([]byte(text))
 		if err != nil {
 			continue // the topology's PEM was validated; an invalid CA from cert-manager fails later as untrusted
 		}

@@ -125,7 +125,8 @@ func TestPerClusterIssuersAreTrustedEverywhere(t *testing.T) {
 			t.Errorf("%s: %v", s.Cluster, problems)
 		}
 		got := certificates.ExternallyIssued(d, s.Cluster, states)
-		if parsed, err := certificates.Parse([]byte(got.Trusted)); err != nil || len(parsed) != 4 || i > 0 && got.Trusted != trusted {
+		if parsed, err := regions.ParseCertificates([]byte(got.Trusted)); err != nil || len(parsed) != 4 ||
+			i > 0 && got.Trusted != trusted {
 			t.Errorf("%s trusts %d authorities, %v", s.Cluster, len(parsed), err)
 		}
 		trusted = got.Trusted

@@ -30,7 +30,7 @@ func ClusterRenewalReason(t *regions.Topology, cluster string, state *regions.Ce
 // IssuedBefore reports whether any of the certificates was issued before a time.
 func IssuedBefore(state regions.CertificatesState, at time.Time) bool {
 	for _, chain := range state.Chains {
-		if parsed, err := Parse([]byte(chain)); err == nil && len(parsed) > 0 &&
+		if parsed, err := regions.ParseCertificates([]byte(chain)); err == nil && len(parsed) > 0 &&
 			parsed[0].NotBefore.Add(clockSkewAllowance).Before(at.Truncate(time.Second)) {
 			return true
 		}
@@ -46,7 +46,7 @@ func EarliestCAExpiry(states []regions.ClusterState) time.Time {
 			continue
 		}
 		for _, text := range s.Certificates.Chains {
-			chain, err := Parse([]byte(text))
+			chain, err := regions.ParseCertificates([]byte(text))
 			if err != nil || len(chain) == 0 {
 				continue
 			}

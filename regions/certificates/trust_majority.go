@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/regions"
 )
 
 // TrustReport is the trust bundle reported by one replica or by a cluster's state ConfigMap.
@@ -140,7 +141,7 @@ func containsCertificate(list []*x509.Certificate, c *x509.Certificate) bool {
 
 // parseOrEmpty treats invalid PEM as containing no certificates.
 func parseOrEmpty(text string) []*x509.Certificate {
-	certificates, err := Parse([]byte(text))
+	certificates, err := regions.ParseCertificates([]byte(text))
 	if err != nil {
 		return nil
 	}

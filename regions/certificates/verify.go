@@ -37,7 +37,7 @@ func (h ClusterFiles) RenewalReason(want Requirement, now time.Time) string {
 
 // issuerExpiry returns when a certificate's issuer expires, or the zero time if it is not trusted.
 func (h ClusterFiles) issuerExpiry(leaf *x509.Certificate) time.Time {
-	trusted, err := Parse([]byte(h.Trusted))
+	trusted, err := regions.ParseCertificates([]byte(h.Trusted))
 	if err != nil {
 		return time.Time{}
 	}
@@ -69,14 +69,14 @@ func (h ClusterFiles) DescribeProblem(want Requirement, names []string, now time
 
 // checkCertificate returns the leaf certificate and why it does not meet the requirement, or "".
 func (h ClusterFiles) checkCertificate(want Requirement, now time.Time) (*x509.Certificate, string) {
-	chain, err := Parse([]byte(h.Chains[want.File]))
+	chain, err := regions.ParseCertificates([]byte(h.Chains[want.File]))
 	if err != nil {
 		return nil, "cannot be parsed: " + err.Error()
 	}
 	if len(chain) == 0 {
 		return nil, "is missing"
 	}
-	trusted, err := Parse([]byte(h.Trusted))
+	trusted, err := regions.ParseCertificates([]byte(h.Trusted))
 	if err != nil {
 		return nil, "cannot be verified, because the CA certificate cannot be parsed: " + err.Error()
 	}

@@ -197,7 +197,7 @@ func recordedServerChain(spec profiles.Certificates, state regions.CertificatesS
 		if !f.Server {
 			continue
 		}
-		chain, err := certificates.Parse([]byte(state.Chains[f.File]))
+		chain, err := regions.ParseCertificates([]byte(state.Chains[f.File]))
 		if err != nil {
 			return nil, err
 		}

@@ -128,7 +128,7 @@ func (p Issuer) readMountedCertificateFile(ctx context.Context, id regions.Repli
 	if err != nil {
 		return "", err
 	}
-	if _, err := certificates.Parse([]byte(result.Stdout)); err != nil {
+	if _, err := regions.ParseCertificates([]byte(result.Stdout)); err != nil {
 		return "", fmt.Errorf("%s: %s: %w", id, file, err)
 	}
 	return result.Stdout, nil

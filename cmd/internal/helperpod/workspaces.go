@@ -51,10 +51,7 @@ type Workspaces struct {
 	pods sync.Map // workspacePods by workspaceKey
 }
 
-var (
-	_ rollout.Workspaces = (*Workspaces)(nil)
-	_ rollout.Workspaces = (*Workspaces)(nil)
-)
+var _ rollout.Workspaces = (*Workspaces)(nil)
 
 // workspacePods are the pod that mounts the staging PVC and the pod that reads the source volume. They are the same, unless no node can
 // mount both volumes: a StorageClass with Immediate binding chooses the availability zone regardless of the pod.

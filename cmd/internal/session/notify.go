@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/extcommand"
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 )
 
@@ -110,7 +111,7 @@ func (n *notifier) handleEvent(e rollout.Event) {
 	}
 	n.lastWait = e.Step + e.Message
 	kind := NotifyWaiting
-	if e.Awaits == rollout.AwaitsResume {
+	if e.Awaits == planner.AwaitResume {
 		kind = NotifyPaused
 	}
 	n.enqueue(kind, e.Step, e.Message)

@@ -14,6 +14,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
+	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 )
@@ -34,9 +35,9 @@ func TestWebhookReceivesEachWaitAndOutcome(t *testing.T) {
 		n := s.newNotifier("bank", "run")
 		for _, e := range []rollout.Event{
 			{Type: rollout.EventStepWait, Message: "waiting for a pod"},
-			{Type: rollout.EventStepWait, Message: "waiting for `quorate resume`", Awaits: rollout.AwaitsResume},
-			{Type: rollout.EventStepWait, Message: "waiting for `quorate resume`", Awaits: rollout.AwaitsResume},
-			{Type: rollout.EventStepWait, Message: "waiting for `quorate approve eu`", Awaits: rollout.AwaitsApproval},
+			{Type: rollout.EventStepWait, Message: "waiting for `quorate resume`", Awaits: planner.AwaitResume},
+			{Type: rollout.EventStepWait, Message: "waiting for `quorate resume`", Awaits: planner.AwaitResume},
+			{Type: rollout.EventStepWait, Message: "waiting for `quorate approve eu`", Awaits: planner.AwaitApproval},
 		} {
 			n.handleEvent(e)
 		}

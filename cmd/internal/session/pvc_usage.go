@@ -64,7 +64,7 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 			if prefetched {
 				defer prefetch.cancel() // or its timeout could count against a replica in the next refresh
 			}
-			var sizes sizeReading
+			var sizes diskusage.ClusterObservation
 			switch {
 			case ownUsage != nil:
 				sizes = readDatabaseSizes(ctx, w.database(), profiles.Hooks{DiskUsage: commands.DiskUsage}, state)
@@ -87,12 +87,9 @@ func (w *Clusters) QueryDiskUsage(ctx context.Context, observed []planner.Observ
 	return diskusage.BuildReport(w.Topology, commands, readings, unreachable)
 }
 
-// sizeReading has only the fields that the database reports.
-type sizeReading = diskusage.ClusterObservation
-
 // sizePrefetch is a size query that runs in the background.
 type sizePrefetch struct {
-	wait   func() sizeReading
+	wait   func() diskusage.ClusterObservation
 	cancel context.CancelFunc
 }
 
@@ -119,14 +116,15 @@ func (w *Clusters) prefetchDatabaseSizes(ctx context.Context, state regions.Clus
 	snapshot.InterceptExec = w.InterceptExec
 	commands, db := w.hooksForCluster(state), snapshot.database()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	query := sync.OnceValue(func() sizeReading { return readDatabaseSizes(ctx, db, commands, state) })
+	query := sync.OnceValue(func() diskusage.ClusterObservation { return readDatabaseSizes(ctx, db, commands, state) })
 	w.sizePrefetches.Store(sizeQueryKey(state.Cluster, commands), sizePrefetch{wait: query, cancel: cancel})
 	go query()
 }
 
-func readDatabaseSizes(ctx context.Context, db dbclient.Client, commands profiles.Hooks, state regions.ClusterState) sizeReading {
+func readDatabaseSizes(ctx context.Context, db dbclient.Client, commands profiles.Hooks, state regions.ClusterState,
+) diskusage.ClusterObservation {
 	sizes, err := collector.Collector{Database: db}.ClusterSizes(ctx, commands, state)
-	out := sizeReading{State: state, Disks: sizes.Disks, Members: sizes.Quotas}
+	out := diskusage.ClusterObservation{State: state, Disks: sizes.Disks, Members: sizes.Quotas}
 	if err != nil {
 		out.DatabaseProblem = err.Error()
 	}

@@ -14,6 +14,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/planner"
+	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
 	"quorate.dev/quorate/regions/kube"
 )
@@ -77,7 +78,7 @@ func (d *postgresDeployment) shortenCertificates(expiry time.Time) {
 	ca, err := certificates.ReadCA(read("tls.crt"), read("tls.key"))
 	assert.NilError(t, err)
 	for _, cluster := range clusterNames {
-		chain, err := certificates.Parse([]byte(d.mustRunInPod(cluster, "cat /etc/quorate/certificates/member.crt")))
+		chain, err := regions.ParseCertificates([]byte(d.mustRunInPod(cluster, "cat /etc/quorate/certificates/member.crt")))
 		assert.NilError(t, err)
 		want := certificates.Requirement{
 			File: "member", User: chain[0].Subject.CommonName, Server: true, Client: true, Names: chain[0].DNSNames,

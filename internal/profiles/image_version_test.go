@@ -1,14 +1,15 @@
-package kustomize_test
+package profiles_test
 
 import (
 	"slices"
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/kustomize"
 )
 
-func TestVersionOf(t *testing.T) {
+func TestImageVersion(t *testing.T) {
 	for image, want := range map[string]string{
 		"cockroachdb/cockroach:v25.4.1":                                         "v25.4.1",
 		"r.example:5000/mirror/cockroach:v25.4.1-fips":                          "v25.4.1",
@@ -28,7 +29,7 @@ func TestVersionOf(t *testing.T) {
 		"r.example/db:main-4f2c":                                                "",
 		"":                                                                      "",
 	} {
-		if got := kustomize.VersionOf(image); got != want {
+		if got := profiles.ImageVersion(image); got != want {
 			t.Errorf("%s has version %q, want %q", image, got, want)
 		}
 	}
