@@ -155,10 +155,15 @@ func (s membersSection) replacementReason(state regions.ClusterState, id regions
 	if regions.FindLostNode(state, id) != nil {
 		return "", "" // the pod's status is outdated
 	}
-	if !s.topology.HasDynamicMembership() || state.IsReadReplica(id) || sts == nil || state.MemberList.IsMissing() {
-		return "", "" // `quorate apply` must run first
+	if state.IsReadReplica(id) || sts == nil {
+		return "", ""
 	}
-	return joinFailureReason(state, id, s.Time)
+	reason, why = joinFailureReason(state, id, s.Time)
+	if s.topology.HasDynamicMembership() && !state.MemberList.IsMissing() ||
+		s.topology.HasStaticMembership() && reason == reasonCrashLooping {
+		return reason, why
+	}
+	return "", "" // `quorate apply` must run first
 }
 
 // joinFailureReason explains why a replica cannot join a database that has a member list, if that is known.
@@ -186,13 +191,17 @@ func (s membersSection) isVolumeAtRisk(m ReplicaStatus) bool {
 
 // replacementHint suggests the next step. A crash loop alone does not prove that the volume is the cause.
 func (s membersSection) replacementHint(r ReplicaReplacement) string {
-	switch {
-	case r.Needs != "":
-		return "set `" + r.Needs + "` in the topology, then run `" + r.Command + "`"
-	case r.Reason == reasonCrashLooping:
-		return "check `" + s.kubectlDebugCommand(r.ID, true) + "`. If the volume is the cause, run `" + r.Command + "`"
+	replace := "run `" + r.Command + "`"
+	if r.Needs != "" {
+		replace = "set `" + r.Needs + "` in the topology, then " + replace
 	}
-	return "run `" + r.Command + "` to replace it with a new member"
+	switch {
+	case r.Reason == reasonCrashLooping:
+		return "check `" + s.kubectlDebugCommand(r.ID, true) + "`. If the volume is the cause, " + replace
+	case r.Needs != "":
+		return replace
+	}
+	return replace + " to replace it with a new member"
 }
 
 func (s membersSection) replacementFacts() []condition.ReplacementCandidate {
