@@ -45,7 +45,7 @@ func (d *rolesTest) secret(role string) map[string]string {
 	var first map[string][]byte
 	for _, cluster := range d.clusters() {
 		var data map[string][]byte
-		text := d.mustKubectl(cluster, "get", "secret", "owned-role-"+role, "-o", "jsonpath={.data}")
+		text := d.mustKubectl(cluster, "get", "secret", d.settings.Name+"-role-"+role, "-o", "jsonpath={.data}")
 		assert.NilError(d.t, json.Unmarshal([]byte(text), &data))
 		if first == nil {
 			first = data

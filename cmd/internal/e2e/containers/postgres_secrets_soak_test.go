@@ -43,7 +43,7 @@ print(cursor.fetchone()[0])`
 }
 
 func TestPostgresRolesSecretsWorkWithDrivers(t *testing.T) {
-	d := &rolesTest{postgresDeployment: newPostgresDeployment(t, "owned")}
+	d := &rolesTest{postgresDeployment: newPostgresDeployment(t, "logins")}
 	declare := func(annotations, more string) {
 		d.writeTopology(func(s *topologySettings) {
 			s.ExtraSpec = "databases: [{name: shop, owner: shop}]\n  roles: [{name: shop, secretAnnotations: {" + annotations + "}}" +
@@ -57,12 +57,12 @@ func TestPostgresRolesSecretsWorkWithDrivers(t *testing.T) {
 		}
 	}
 	annotations := func() string {
-		return d.mustKubectl("us1", "get", "secret", "owned-role-shop", "-o", "jsonpath={.metadata.annotations}")
+		return d.mustKubectl("us1", "get", "secret", "logins-role-shop", "-o", "jsonpath={.metadata.annotations}")
 	}
 	declare("example.com/copy-to: web", "")
 	d.mustApply()
 	assert.Equal(t, annotations(), `{"example.com/copy-to":"web"}`)
-	d.mustKubectl("us1", "annotate", "secret", "owned-role-shop", "foreign=kept")
+	d.mustKubectl("us1", "annotate", "secret", "logins-role-shop", "foreign=kept")
 	d.expectEmptyPlan()
 
 	d.sql("create role adopted login password 'its own'; create role report; alter role report set default_transaction_read_only = on")
