@@ -145,8 +145,8 @@ func statesWithoutTrial() map[string][]string {
 		},
 		"it is about a cluster": {"wrong-cluster", "unknown", "silent", "fenced", "tombstone-reachable", "tombstone-listed"},
 		"it is about the whole database": {
-			"not-installed", "restore-unfinished", "split-brain", "quorum-unknown", "quorum-repaired", "database-id-changed", "certificates",
-			"upgrade-open",
+			"not-installed", "restore-unfinished", "split-brain", "quorum-unknown", "quorum-repaired", "database-id-changed",
+			"certificates", "upgrade-open",
 		},
 		"the next step is the text of the profile's diagnosis script, which the simulator does not run": {"not-writable"},
 		"it has no Next: of its own, only the text of another check":                                    {"attention"},
