@@ -138,7 +138,7 @@ func newDNSServerValues(shared templateValues, t *regions.Topology, c regions.Cl
 		Component:  regions.DNSServerComponent,
 		PodAccount: regions.DNSServerPodAccount(t.Metadata.Name), PriorityClass: config.PriorityClassName, APIPorts: apiServerPorts(t),
 		Image: config.Image, Forwarder: config.Forwarder, Limited: t.HasForwarderLimits(c.Name),
-		Sheds: t.HasForwarderLimits(c.Name) && hasShedPlugin(*config),
+		Sheds:       t.HasForwarderLimits(c.Name) && hasShedPlugin(*config),
 		DNSServers:  c.DNSServers,
 		ClientCIDRs: slices.Concat(c.PodCIDRs, c.NodeCIDRs), Services: services,
 		Port: regions.DNSServerPort, DNSPort: forwarderDNSPort, HealthPort: dnsServerHealthPort,

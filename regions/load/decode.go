@@ -187,9 +187,9 @@ func (d *strictDecoder) reportWrongType(n *yaml.Node, path, want string) {
 	switch values := enumValuesAt(path); {
 	case path == "":
 		hint = notATopologyHint
-	case n.Kind == yaml.MappingNode && len(n.Content) > 0 && n.Content[0].Kind == yaml.MappingNode:
+	case isTemplateExpression(n):
 		hint = "{{ … }} is a template expression" + preprocessHint
-	case want == "a string" && n.Kind == yaml.ScalarNode && !strings.HasPrefix(n.ShortTag(), "!!"):
+	case isTaggedString(n, want):
 		hint = quoteIndicatorHint("!") + ", or remove the YAML tag"
 	case len(values) > 0:
 		hint = enumHint(n, values)
@@ -210,6 +210,14 @@ func (d *strictDecoder) reportWrongType(n *yaml.Node, path, want string) {
 	where := sourcePosition{line: n.Line, column: n.Column}
 	d.errorAt(where, path, codeWrongType, hint, "%s must be %s, not %s", describePath(path), want, describeYAMLNode(n))
 	d.undecodable[path] = true
+}
+
+func isTemplateExpression(n *yaml.Node) bool {
+	return n.Kind == yaml.MappingNode && len(n.Content) > 0 && n.Content[0].Kind == yaml.MappingNode
+}
+
+func isTaggedString(n *yaml.Node, want string) bool {
+	return want == "a string" && n.Kind == yaml.ScalarNode && !strings.HasPrefix(n.ShortTag(), "!!")
 }
 
 var listIndexPattern = regexp.MustCompile(`\[\d+\]`)
