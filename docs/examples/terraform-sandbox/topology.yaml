@@ -10,6 +10,7 @@ spec:
   resources:
     requests: {cpu: 250m, memory: 512Mi}
     limits: {cpu: 250m, memory: 512Mi}
+  locality: {zone: none}                # each region has one replica
   patches:
     - path: patch.yaml
   survive: {failure: region, voters: 3, whileUpdating: none}   # a restart leaves two of three voters, the minimum for quorum
@@ -22,6 +23,6 @@ spec:
     soak: 500ms
     gateInterval: 500ms
   regions:
-    - {name: us-east1, clusters: [{name: use1, replicas: 1, zones: [us-east1-a]}]}
-    - {name: us-west1, clusters: [{name: usw1, replicas: 1, zones: [us-west1-a]}]}
-    - {name: europe-west1, clusters: [{name: euw1, replicas: 1, zones: [europe-west1-a]}]}
+    - {name: us-east1, clusters: [{name: use1, replicas: 1}]}
+    - {name: us-west1, clusters: [{name: usw1, replicas: 1}]}
+    - {name: europe-west1, clusters: [{name: euw1, replicas: 1}]}
