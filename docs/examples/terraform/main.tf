@@ -141,7 +141,7 @@ locals {
     formatlist("--allow-removal %s", var.allow_removal),
     formatlist("--assume-safe %s", var.assume_safe),
     var.gitops_suspended ? ["--gitops-suspended"] : [],
-    ["$${REPORT:+--report \"$REPORT\"}"],
+    ["$${REPORT:+--report=\"$REPORT\"}"],
   )
 }
 
