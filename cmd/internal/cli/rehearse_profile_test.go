@@ -46,7 +46,7 @@ func TestRehearseDirectoryProfile(t *testing.T) {
 	}
 	for _, args := range sampling.Subset(t, 1, [][]string{
 		{"-f", three, "--replace", first.ID.String()},
-		{"-f", three, "--from", five, "--lose", first.Region + "@4", "--outage-duration=20s"},
+		{"-f", three, "--from", five, "--allow-removal=eu1", "--allow-removal=us1", "--lose", first.Region + "@4", "--outage-duration=20s"},
 		{"-f", three, "--from", three, "--every-loss", "--outage-duration=20s"},
 	}) {
 		words := strings.Join(strings.Fields(rehearse(args...)), " ")
