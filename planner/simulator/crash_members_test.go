@@ -3,6 +3,7 @@ package simulator
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/internal/sampling"
 	"quorate.dev/quorate/regions"
@@ -33,6 +34,16 @@ func TestCrashDuringMembershipChange(t *testing.T) {
 			}
 		})
 	}
+}
+
+// afterElection is for a command that may remove the leader. etcdctl waits for the election that follows, but a simulated query does not.
+func afterElection(k commandCase) commandCase {
+	plan := k
+	k.newRun = func(f *testSimulator, id string) *preparedRun {
+		time.Sleep(5 * time.Second)
+		return plan.prepareRun(f, id)
+	}
+	return k
 }
 
 // membershipChangeCase is an apply from one topology to another that retains the given number of PVCs and restarts no replica.
@@ -114,7 +125,7 @@ func rareMembershipCases() []commandCase {
 		replaceCase("replace-healthy", five, east,
 			1).withExtraSetup(func(f *testSimulator) { f.mutateLocked(func() { f.asEtcd().setLeader(east) }) }),
 		replaceCase("replace-emptied", three, east, 1).withExtraSetup(func(f *testSimulator) { f.wipeVolumes(east) }),
-		replaceCase("replace-corrupt", three, east, 1).withExtraSetup(func(f *testSimulator) { f.markCorrupt(east) }),
+		afterElection(replaceCase("replace-corrupt", three, east, 1)).withExtraSetup(func(f *testSimulator) { f.markCorrupt(east) }),
 		replaceCase("replace-lost-node", fiveNodeCockroach(), east, 0).withExtraSetup(func(f *testSimulator) { f.loseVolume(east) }),
 		replaceCase("replace-rebuilt", three, east, 0).withExtraSetup(func(f *testSimulator) {
 			f.rebuildCluster("east", "second")
