@@ -109,6 +109,7 @@ func servedTopology(t *regions.Topology) ([]byte, error) {
 	served.Spec.Parameters, served.Spec.ClientAuthentication, served.Spec.Archive, served.Spec.Endpoints = nil, nil, nil, nil
 	served.Spec.FailoverTimeout, served.Spec.SynchronousStandbys, served.Spec.ProfileRevision = "", 0, 0
 	served.Spec.ReadReplicaResources, served.Spec.LogicalReplication, served.Spec.EvictionWebhook = regions.Resources{}, "", nil
+	served.Spec.Schedules, served.Spec.Monitor = nil, nil
 	for _, region := range served.Spec.Regions {
 		for i := range region.Clusters { // it serves the name of every pod in a pool that it knows
 			region.Clusters[i].ReadReplicas = min(region.Clusters[i].ReadReplicas, 1)

@@ -139,7 +139,7 @@ func renderOverlay(
 		return err
 	}
 	if err := errors.Join(renderEndpoints(files, dir, p, v), renderReadReplicas(files, dir, p, v),
-		renderEvictionWebhook(files, dir, t, p, c)); err != nil {
+		renderEvictionWebhook(files, dir, t, p, c), renderSchedules(files, dir, t, p, c)); err != nil {
 		return err
 	}
 	if !v.Policy {

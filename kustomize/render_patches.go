@@ -77,6 +77,9 @@ func buildOverlayLayers(t *regions.Topology, c regions.Cluster, v templateValues
 		}
 		builtin = nil
 	}
+	if v.Schedules {
+		l.Components = append([]string{namespaceDir, schedulesDir}, l.Components...)
+	}
 	l.Patches, err = formatPatchList(append(builtin, added...))
 	return l, err
 }

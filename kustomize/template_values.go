@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // templateValues are the values of a profile's templates, which access the fields by name.
@@ -74,8 +75,10 @@ type templateValues struct {
 	HasDNSServer bool
 	// Webhook is true with spec.evictionWebhook.
 	Webhook bool
-	Proxy   proxyValues
-	Readers readReplicaValues
+	// Schedules is true if the overlay has schedules or the monitor.
+	Schedules bool
+	Proxy     proxyValues
+	Readers   readReplicaValues
 	// Policy enables a NetworkPolicy that admits only other clusters' pods, clients and monitoring.
 	Policy              bool
 	OtherPods           []string // the pod CIDRs of the other clusters
@@ -158,7 +161,7 @@ func baseTemplateValues(t *regions.Topology, p profiles.Profile) templateValues 
 		NonRoot:      p.Topology.NonRoot,
 		Sidecars:     sidecarTemplateValues(t, p),
 
-		Installed: t.Installed, Webhook: t.Spec.EvictionWebhook != nil,
+		Installed: t.Installed, Webhook: t.Spec.EvictionWebhook != nil, Schedules: len(schedules.Tasks(t)) > 0,
 		GeneratedSecret: regions.GeneratedSecretName(t.Metadata.Name), ArchiveSecret: cmp.Or(t.Spec.Archive, &regions.Archive{}).Secret,
 	}
 }

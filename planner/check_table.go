@@ -245,7 +245,7 @@ func safetyChecks() []safetyCheck {
 		{
 			name: checkArchiveGap, effects: effectMovesLeader, beforeStep: true, evidence: archiveGapEvidence, evaluate: refuseArchiveGap,
 			exemptions: []exemption{{
-				func(p *Plan, s Step) bool { return s.Payload.IsRequested || isRecovery(p, s) },
+				func(p *Plan, s Step) bool { return s.Payload.IsRequested && !s.Payload.IsScheduled || isRecovery(p, s) },
 				"the plan warns, because a switchover may be what repairs archiving, and a recovery ends with a backup",
 			}},
 		},

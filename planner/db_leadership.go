@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/texts"
@@ -23,6 +24,8 @@ const (
 type Switchover struct {
 	Region  string
 	Replica regions.ReplicaID
+	// HealthyFor is set only by a Job, which returns the leader to a replica that has been ready for so long.
+	HealthyFor time.Duration
 }
 
 // Candidates returns the replicas that satisfy the request.
@@ -48,6 +51,9 @@ func (Switchover) evidence(ps *planState) []evidence.Kind {
 }
 
 func (r Switchover) addStep(ps *planState, b *planBuilder) {
+	if r.HealthyFor > 0 {
+		r.postponeReturn(ps, b)
+	}
 	switch choice, limit := ps.Leadership, ps.Profile.Hooks.LeadershipTransfer.DescribeLimit(); {
 	case limit != "":
 		b.addRefusal(Refusal{
@@ -76,7 +82,7 @@ func (r Switchover) addStep(ps *planState, b *planBuilder) {
 		b.chainStep(Step{
 			ID: "switchover", Kind: KindSwitchover, Cluster: choice.Target.Cluster, Region: region,
 			Summary: "Transfer leadership to " + choice.Target.String(), Why: why,
-			Payload: Payload{IsRequested: true, Targets: []regions.ReplicaID{choice.Target}},
+			Payload: Payload{IsRequested: true, IsScheduled: r.HealthyFor > 0, Targets: []regions.ReplicaID{choice.Target}},
 		})
 		if preferred := ps.Topology.Spec.PreferredLeaderRegions; len(preferred) > 0 && preferred[0] != region {
 			b.addNote("the next run that starts or restarts replicas moves the leader to " + preferred[0] + ". To keep it in " + region +

@@ -155,8 +155,7 @@ func (b *planBuilder) deleteAllObjects(ps *planState) {
 	var removed []string
 	for _, s := range ps.clusters {
 		noteUnownedInventory(b, s, s.state.Stored.Inventory)
-		refs := slices.DeleteFunc(slices.Concat(s.ownedObjects(s.state.Stored.Inventory), dnsServerAccessObjects(b.plan.Deployment, s)),
-			mayHoldData)
+		refs := s.objectsToUninstall(b.plan.Deployment)
 		slices.SortFunc(refs, regions.ObjectRef.Compare)
 		refs = slices.Compact(refs)
 		if len(refs) == 0 {
@@ -171,6 +170,11 @@ func (b *planBuilder) deleteAllObjects(ps *planState) {
 	if len(removed) > 0 {
 		b.chainTail = removed
 	}
+}
+
+func (s *targetCluster) objectsToUninstall(deployment string) []regions.ObjectRef {
+	return slices.DeleteFunc(slices.Concat(s.ownedObjects(deployment, s.state.Stored.Inventory), dnsServerAccessObjects(deployment, s)),
+		isNeverPruned(deployment))
 }
 
 // dnsServerAccessObjects returns the in-cluster DNS server's credentials and RBAC objects, which are not part of the overlay.

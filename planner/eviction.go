@@ -162,8 +162,8 @@ func checkWebhooks(ps *planState, b *planBuilder) {
 	}
 }
 
-// hasOutdatedTopology reports whether the cluster's webhook would judge by another topology, although no object may differ.
+// hasOutdatedTopology reports whether the cluster's webhook or Jobs would use another topology, although no object may differ.
 func (ps *planState) hasOutdatedTopology(s *targetCluster) bool {
-	return ps.Topology.Spec.EvictionWebhook != nil && ps.TopologyID != "" &&
+	return (ps.Topology.Spec.EvictionWebhook != nil || ps.Topology.HasSchedules()) && ps.TopologyID != "" &&
 		regions.TopologyID(append(s.state.Stored.Topologies.Texts(), "")[0]) != ps.TopologyID
 }

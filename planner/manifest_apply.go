@@ -3,7 +3,9 @@ package planner
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner/database/endpoints"
 	"quorate.dev/quorate/regions"
@@ -26,6 +28,7 @@ func applyClusterObjects(ps *planState, b *planBuilder, s *targetCluster) {
 		switch {
 		case ref.IsBuiltinKind("Namespace"):
 			namespaces = append(namespaces, ref)
+		case isInstalledByAdministrator(b, s, ref):
 		case ref == b.postponedPeerLists[s.name], ps.isScriptsObject(ref) && slices.Contains(b.postponedScripts, s.name):
 		case b.postponesProxies && (endpoints.IsProxyObject(ps.Topology, ref) || ps.postponesWebhookObject(s, ref)):
 		case !isNewDNSServerDeployment(s, ref): // the DNS server starts once its credentials exist
@@ -76,7 +79,8 @@ func namespaceSummary(s *targetCluster, namespaces []regions.ObjectRef) string {
 	if s.state.NamespaceExists {
 		verb = "Apply"
 	}
-	return fmt.Sprintf("%s namespace %s in %s", verb, namespaces[0].Name, s.name)
+	names := lists.Map(namespaces, func(ref regions.ObjectRef) string { return ref.Name })
+	return fmt.Sprintf("%s namespace %s in %s", verb, strings.Join(names, ", "), s.name)
 }
 
 // pinPartitionsBeforeApply pins the partition of every pool whose pod template changes, so that the apply restarts no pod. Pools whose

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // RefOf returns the reference of an object.
@@ -52,6 +53,11 @@ func apiGroup(ref regions.ObjectRef) string {
 		return ""
 	}
 	return g
+}
+
+// isNeverPruned exempts the namespaces of the schedules, which the prune step deletes only if that loses nothing.
+func isNeverPruned(deployment string) func(regions.ObjectRef) bool {
+	return func(ref regions.ObjectRef) bool { return mayHoldData(ref) && !schedules.IsNamespace(deployment, ref) }
 }
 
 // mayHoldData checks only the kind, because StatefulSets that are not pools have volumes too.

@@ -168,7 +168,7 @@ type Input struct {
 	ExpectsOutage bool
 	// Now is the time at which the clusters were observed.
 	Now time.Time
-	// TopologyID identifies the text that a run records ([regions.TopologyID]). Only the eviction webhook needs it.
+	// TopologyID identifies the text that a run records ([regions.TopologyID]). Only the eviction webhook and the Jobs need it.
 	TopologyID string
 	// ReplicasAt has, by cluster, the file:line at which the topology sets the replica count, for messages.
 	ReplicasAt map[string]string

@@ -54,6 +54,7 @@ func installPasses() []planningPass {
 		noteOrderedReadyPolicy,
 		noteManifestPitfalls,
 		startWebhooks,
+		issueScheduleTokens,
 		startDNSServers,
 		prepareLoadBalancers,
 		ensureCertificates,
@@ -81,8 +82,8 @@ func existingDatabasePasses() []planningPass {
 func preparePhase() []planningPass {
 	return []planningPass{
 		scaleDownAt(scaleDownFirst), // before any template changes, while the other replicas still accept the departing ones
-		postponePeerListUpdates, postponeScripts, applyObjects, updateScripts, noteStatefulSetStates, startWebhooks, startDNSServers,
-		prepareLoadBalancers, updateClientTrust, ensureCertificates, createGeneratedSecret, checkFirstImages,
+		postponePeerListUpdates, postponeScripts, applyObjects, updateScripts, noteStatefulSetStates, startWebhooks, issueScheduleTokens,
+		startDNSServers, prepareLoadBalancers, updateClientTrust, ensureCertificates, createGeneratedSecret, checkFirstImages,
 		checkNow(checkUpgradeVersions, checkDataVersion, checkQuota), checkRepository, recordDatabaseIDEarly,
 	}
 }
@@ -153,6 +154,7 @@ func runPlanningPasses(ps *planState, request Request, ops []planningPass, final
 	checkSteps(ps, b)
 	planPreferredLeader(ps, b)
 	noteArchiveGap(ps, b)
+	noteSuspendedSchedules(ps, b)
 	listSettingChanges(ps, b)
 	listChangedDefaults(ps, b)
 	planProfileApproval(ps, b)

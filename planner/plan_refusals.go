@@ -104,8 +104,8 @@ func refuseWrongClusters(ps *planState, b *planBuilder) {
 
 // refuseDroppedDataObjects refuses if an object that may hold data is missing from the overlay. Such objects are never pruned.
 func refuseDroppedDataObjects(ps *planState, b *planBuilder, s *targetCluster) {
-	for _, ref := range s.ownedObjects(s.objectsDroppedFromOverlay()) {
-		if !mayHoldData(ref) || ps.isPreviousLocalityStatefulSet(ref) || ps.isReadStatefulSet(ref) {
+	for _, ref := range s.ownedObjects(b.plan.Deployment, s.objectsDroppedFromOverlay()) {
+		if !isNeverPruned(b.plan.Deployment)(ref) || ps.isPreviousLocalityStatefulSet(ref) || ps.isReadStatefulSet(ref) {
 			continue
 		}
 		b.addRefusal(Refusal{

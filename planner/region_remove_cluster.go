@@ -130,7 +130,7 @@ func uninstallFromCluster(ps *planState, b *planBuilder, s *targetCluster) {
 // recreate them.
 func (ps *planState) objectsToUninstall(s *targetCluster) []regions.ObjectRef {
 	deployment := ps.Topology.Metadata.Name
-	refs := slices.DeleteFunc(slices.Concat(s.ownedObjects(s.state.Stored.Inventory), dnsServerAccessObjects(deployment, s)), mayHoldData)
+	refs := s.objectsToUninstall(deployment)
 	add := func(version, kind string, names ...string) {
 		for _, name := range names {
 			refs = append(refs, regions.ObjectRef{APIVersion: version, Kind: kind, Namespace: s.spec.Namespace, Name: name})

@@ -96,6 +96,7 @@ func (r *recoveryPlanner) rebuildFromSurvivors(ps *planState, b *planBuilder) {
 	b.endChainAsBarrier()
 	checkReplicaIdentity(ps, b)
 	applyObjects(ps, b)
+	issueScheduleTokens(ps, b)
 	startDNSServers(ps, b)
 	prepareLoadBalancers(ps, b)
 	op.addStopSteps(b)

@@ -34,6 +34,7 @@ func (r *recoveryPlanner) planRestore(ps *planState, b *planBuilder) {
 	}
 	checkReplicaIdentity(ps, b)
 	applyObjects(ps, b)
+	issueScheduleTokens(ps, b)
 	startDNSServers(ps, b)
 	prepareLoadBalancers(ps, b)
 	op.addStageStep(b)

@@ -122,6 +122,10 @@ type Payload struct {
 	Archive *archive.Request `json:"archive,omitempty"`
 	// Import is the job to run (hook HookImport).
 	Import *dbimport.Job `json:"import,omitempty"`
+	// Tasks are the schedules that get tokens (hook HookScheduleTokens).
+	Tasks []string `json:"tasks,omitempty"`
+	// IsScheduled marks the steps of a Job, which must leave a pending change alone.
+	IsScheduled bool `json:"scheduled,omitempty"`
 	// Role gets a new password, with IsRequested even during an unfinished rotation. KeepsExisting leaves the databases and roles of a
 	// backup as they are, apart from their passwords (hook HookAccounts).
 	Role          string `json:"role,omitempty"`

@@ -115,6 +115,8 @@ const (
 	HookProxies = "proxies"
 	// HookWebhook issues the credentials of a cluster's eviction webhook or, with a Payload.Condition, waits until the API server calls it.
 	HookWebhook = "webhook"
+	// HookScheduleTokens gives a cluster's Payload.Tasks new tokens for Payload.Peers.
+	HookScheduleTokens = "scheduleTokens"
 	// HookAccounts reconciles spec.databases, spec.roles and the connection Secrets or, with Payload.Trust, only the Secrets' CA bundle.
 	HookAccounts = "accounts"
 	// HookImport starts, cuts over or aborts an import.
@@ -271,6 +273,7 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	},
 	{Kind: KindHook, Hook: HookProxies, UnboundedWork: "the kubelets' update of the files", TestsInPod: true},
 	{Kind: KindHook, Hook: HookWebhook, UnboundedWork: "the start of the webhook's pods"},
+	{Kind: KindHook, Hook: HookScheduleTokens},
 	{Kind: KindHook, Hook: HookScaleIn, Everywhere: true},
 	{Kind: KindHook, Hook: HookRestart, IsAuxiliary: true, Everywhere: true, HistoryChange: regions.ChangeRestarted},
 	{

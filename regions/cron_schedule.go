@@ -1,8 +1,10 @@
 package regions
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -18,8 +20,10 @@ func ValidateCronSchedule(when string) error {
 	case len(fields) == 0:
 		return errors.New("the cron schedule is missing: specify minute, hour, day, month and weekday, such as '0 9 * * 1'")
 	case strings.Contains(when, "TZ"):
-		return fmt.Errorf("cron schedule %q includes a time zone, which Kubernetes rejects. Remove it from the schedule, and use "+
-			"--time-zone or spec.timeZone instead", when)
+		return fmt.Errorf("cron schedule %q includes a time zone, which Kubernetes rejects. Remove it from the schedule, and set "+
+			"spec.schedules.timeZone instead", when)
+	case fields[0] == "@every":
+		return fmt.Errorf("cron schedule %q would start at another time in each cluster: use five fields, such as '0 */6 * * *'", when)
 	case len(fields) != 5 && !strings.HasPrefix(when, "@"):
 		return fmt.Errorf("cron schedule %q has %d fields, but needs five: minute, hour, day, month and weekday", when, len(fields))
 	}
@@ -38,14 +42,27 @@ func ValidateCronSchedule(when string) error {
 	return nil
 }
 
-// RepeatsWithinAnHour reports whether a valid schedule has several runs in one hour, as '* 9 * * 1' does.
-func RepeatsWithinAnHour(when string) bool {
+// NextCronTime returns the first scheduled time after a time, in UTC. It is zero if the schedule or the time zone is invalid.
+func NextCronTime(when, timeZone string, after time.Time) time.Time {
+	schedule, err := cron.ParseStandard("TZ=" + cmp.Or(timeZone, "UTC") + " " + when)
+	if err != nil {
+		return time.Time{}
+	}
+	return schedule.Next(after).UTC()
+}
+
+// CronIntervals returns the shortest and the longest time between two runs of a valid schedule, within a year or 2,000 runs.
+func CronIntervals(when string) (shortest, longest time.Duration) {
 	schedule, err := cron.ParseStandard(when)
 	if err != nil {
-		return false
+		return 0, 0
 	}
-	first := schedule.Next(time.Unix(0, 0).UTC())
-	return schedule.Next(first).Sub(first) < time.Hour
+	shortest = math.MaxInt64
+	for run, at := 0, schedule.Next(time.Unix(0, 0).UTC()); run == 0 || run < 2000 && at.Year() == 1970; run++ {
+		next := schedule.Next(at)
+		shortest, longest, at = min(shortest, next.Sub(at)), max(longest, next.Sub(at)), next
+	}
+	return shortest, longest
 }
 
 // IsLocalTimeZone reports whether a name refers to the machine's own time zone.

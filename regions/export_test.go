@@ -12,6 +12,6 @@ func FindRollbackOf(states []ClusterState, stsDigest string, now time.Time) *Kno
 var (
 	Parse         func(data []byte, file string) (*Topology, Problems)
 	ParseRecorded ParseFunc
-	StripComments func(data []byte) (string, error)
+	RecordedText  func(data []byte) (string, error)
 	ValidatePatch func(p Patch, text string) (problem, hint string)
 )

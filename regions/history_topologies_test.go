@@ -10,7 +10,7 @@ import (
 	"gotest.tools/v3/assert"
 )
 
-func TestStripCommentsKeepsTopology(t *testing.T) {
+func TestRecordedTextKeepsTopology(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/good/*.yaml")
 	assert.NilError(t, err)
@@ -18,7 +18,7 @@ func TestStripCommentsKeepsTopology(t *testing.T) {
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		assert.NilError(t, err)
-		text, err := StripComments(append(data, "# password: hunter2\n"...))
+		text, err := RecordedText(append(data, "# password: hunter2\n"...))
 		assert.NilError(t, err, file)
 		assert.Assert(t, !strings.Contains(text, "hunter2"), file)
 		want, _ := Parse(data, file)
@@ -26,7 +26,7 @@ func TestStripCommentsKeepsTopology(t *testing.T) {
 		assert.Equal(t, len(problems.Errors()), 0, "%s: %v", file, problems)
 		assert.DeepEqual(t, got, want)
 	}
-	_, err = StripComments([]byte("# nothing but a comment"))
+	_, err = RecordedText([]byte("# nothing but a comment"))
 	assert.Assert(t, err != nil)
 }
 

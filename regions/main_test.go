@@ -9,6 +9,6 @@ import (
 
 func TestMain(m *testing.M) {
 	regions.Parse, regions.ParseRecorded = load.Parse, load.ParseRecorded
-	regions.StripComments, regions.ValidatePatch = load.StripComments, load.ValidatePatch
+	regions.RecordedText, regions.ValidatePatch = load.RecordedText, load.ValidatePatch
 	m.Run()
 }

@@ -40,6 +40,8 @@ type ClusterState struct {
 	DNSServer *DNSServerState
 	// Webhook is nil without spec.evictionWebhook, or if it was not read (as in a watch).
 	Webhook *EvictionWebhookState
+	// Schedules is nil without spec.schedules and spec.monitor, or if they were not read (as in a watch).
+	Schedules *SchedulesState
 	// Proxies is nil without spec.endpoints, or if they were not read (as in a watch).
 	Proxies *ProxiesState
 	// Certificates is the state of the replicas' certificates; nil if quorate issues none, or if they were not read (as in a watch).
@@ -330,6 +332,8 @@ type StateConfigMap struct {
 	NonVoting NonVotingPools
 	// LeaderRegions are the preferred leader regions that were last applied.
 	LeaderRegions LeaderRegions
+	// Schedules restrains the scheduled Jobs.
+	Schedules ScheduleControl
 	// StaleConfig are this cluster's pods that were running when a run changed a ConfigMap or Secret that they use.
 	StaleConfig StaleConfigPods
 	// LoadBalancers is set while this cluster may have load balancer Services.

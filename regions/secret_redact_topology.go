@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -152,6 +153,23 @@ func (t *topologyPatches) forEachSecretValue(visit func(p inlinePatch, location 
 			visit(*p, fmt.Sprint(location, " ", times[location]), v)
 		}
 	}
+}
+
+// EncodeWithoutSpecFields formats a topology without some fields of its spec. It expands the aliases, whose anchors may be in those.
+func EncodeWithoutSpecFields(node *yaml.Node, fields ...string) (string, error) {
+	root, err := expandAliases(node)
+	if err != nil {
+		return "", fmt.Errorf("cannot read the topology: %w", err)
+	}
+	spec := yamlnode.At(root, "spec")
+	var kept []*yaml.Node
+	for pair := range slices.Chunk(spec.Content, 2) {
+		if !slices.Contains(fields, pair[0].Value) {
+			kept = append(kept, pair...)
+		}
+	}
+	spec.Content = kept
+	return EncodeYAMLNode(root)
 }
 
 // EncodeYAMLNode formats a topology as it is recorded.

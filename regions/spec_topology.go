@@ -44,8 +44,9 @@ type Spec struct {
 	Base string `yaml:"base,omitempty" json:"base,omitempty"`
 	// Image is the database's container image, with a tag or digest.
 	Image string `yaml:"image,omitempty" json:"image,omitempty"`
-	// HelperImage is an image of this quorate version, with a tag or digest. The temporary pods of `quorate backup` and `quorate recover`
-	// use it to transfer files. Default: the image of the in-cluster DNS server, if there is one. Changing it restarts nothing.
+	// HelperImage is an image of this quorate version, with a tag or digest. The schedules and the monitor run it, and the temporary
+	// pods of `quorate backup` and `quorate recover` transfer files with it. Default: the image of the in-cluster DNS server, if there is
+	// one. Changing it restarts no replica.
 	HelperImage string `yaml:"helperImage,omitempty" json:"helperImage,omitempty"`
 	// Advertised is the address that each replica advertises to its peers, if that is not its name in the DNS zone. Only for your own
 	// manifests (spec.base). The placeholders {pod}, {cluster}, {namespace} and {domain} are replaced for each replica.
@@ -94,6 +95,12 @@ type Spec struct {
 	// EvictionWebhook adds an admission webhook to every cluster, which lets node drains evict a replica only if `quorate restart` could
 	// stop it. Default: none. Changing it restarts no replica. docs/guides/node-upgrades.md describes it.
 	EvictionWebhook *EvictionWebhook `yaml:"evictionWebhook,omitempty" json:"evictionWebhook,omitempty"`
+	// Schedules adds CronJobs for backups, renewal, drills and the leader's return to every cluster. Default: none. Changing it restarts
+	// no replica. docs/guides/schedules.md describes them.
+	Schedules *Schedules `yaml:"schedules,omitempty" json:"schedules,omitempty"`
+	// Monitor adds a Prometheus exporter to every cluster; write `monitor: {}` for the defaults. Default: none. Changing it restarts no
+	// replica. docs/guides/monitoring.md describes it.
+	Monitor *Monitor `yaml:"monitor,omitempty" json:"monitor,omitempty"`
 	// Components are kustomize components that apply to every cluster. Each is a directory under the topology file's directory.
 	Components []string `yaml:"components,omitempty" json:"components,omitempty"`
 	// Patches are kustomize patches that apply to every cluster. Use them for settings that have no topology field.
@@ -145,8 +152,8 @@ type Spec struct {
 	DNS           DNS            `yaml:"dns,omitempty" json:"dns,omitzero"`
 	Rollout       Rollout        `yaml:"rollout,omitempty" json:"rollout,omitzero"`
 	// PreferredLeaderRegions lists the regions for the database's leader, most preferred first. A run that starts or restarts replicas,
-	// or changes this field, ends by moving the leader to the first healthy one. After a failover, nothing moves until the next such run.
-	// Only for profiles that support `quorate switchover`. Default: no preference.
+	// or changes this field, ends by moving the leader to the first healthy one. With spec.schedules, the leader also returns after a
+	// drain or a failover. Only for profiles that support `quorate switchover`. Default: no preference.
 	PreferredLeaderRegions []string `yaml:"preferredLeaderRegions,omitempty" json:"preferredLeaderRegions,omitempty"`
 	// Regions lists the regions, their clusters and the number of replicas in each cluster.
 	Regions []Region `yaml:"regions" json:"regions"`

@@ -1,8 +1,6 @@
 package manifest
 
 import (
-	"maps"
-	"reflect"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -71,72 +69,4 @@ func replicaTemplates(t *regions.Topology, c regions.Cluster, all []podTemplate)
 	return lists.Filter(all, func(p podTemplate) bool {
 		return p.kind == "StatefulSet" && slices.ContainsFunc(pools, func(pool regions.PoolSize) bool { return pool.Name == p.name })
 	})
-}
-
-// JobPlacement returns the settings with which a pod runs on the members' nodes in any of the clusters, in any availability zone: all
-// their tolerations, the node selector that they share, and any of their required node affinities. It has the pull Secrets of all
-// workloads. dropped lists the node selector's keys whose values differ.
-func JobPlacement(t *regions.Topology, built map[string][]map[string]any, clusters []string) (spec corev1.PodSpec, dropped []string) {
-	var replicas []podTemplate
-	var secrets []string
-	for _, name := range clusters {
-		c, _ := t.ClusterByName(name)
-		all := podTemplates(built[name])
-		replicas = append(replicas, replicaTemplates(t, c, all)...)
-		secrets = append(secrets, lists.FlatMap(all, func(p podTemplate) []string { return p.pullSecrets })...)
-	}
-	for _, name := range lists.SortedUnique(secrets) {
-		spec.ImagePullSecrets = append(spec.ImagePullSecrets, corev1.LocalObjectReference{Name: name})
-	}
-	spec.NodeSelector = map[string]string{}
-	for _, p := range replicas {
-		spec.Tolerations = appendDistinct(spec.Tolerations, p.Tolerations...)
-		maps.Copy(spec.NodeSelector, p.NodeSelector)
-	}
-	for _, key := range slices.Sorted(maps.Keys(spec.NodeSelector)) {
-		differs := func(p podTemplate) bool {
-			value, isSet := p.NodeSelector[key]
-			return !isSet || value != spec.NodeSelector[key]
-		}
-		if slices.ContainsFunc(replicas, differs) {
-			dropped = append(dropped, key)
-			delete(spec.NodeSelector, key)
-		}
-	}
-	spec.Affinity = anyNodeAffinity(replicas)
-	return spec, dropped
-}
-
-// anyNodeAffinity admits every node that one of the templates admits, in all availability zones. It is nil if that is every node.
-func anyNodeAffinity(templates []podTemplate) *corev1.Affinity {
-	var terms []corev1.NodeSelectorTerm
-	for _, p := range templates {
-		if p.Affinity == nil || p.Affinity.NodeAffinity == nil ||
-			p.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
-			return nil
-		}
-		for _, term := range p.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms {
-			term.MatchExpressions = lists.Filter(term.MatchExpressions,
-				func(r corev1.NodeSelectorRequirement) bool { return r.Key != corev1.LabelTopologyZone })
-			if len(term.MatchExpressions)+len(term.MatchFields) == 0 {
-				return nil
-			}
-			terms = appendDistinct(terms, term)
-		}
-	}
-	if len(terms) == 0 {
-		return nil
-	}
-	return &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{
-		RequiredDuringSchedulingIgnoredDuringExecution: &corev1.NodeSelector{NodeSelectorTerms: terms},
-	}}
-}
-
-func appendDistinct[T any](list []T, items ...T) []T {
-	for _, item := range items {
-		if !slices.ContainsFunc(list, func(other T) bool { return reflect.DeepEqual(other, item) }) {
-			list = append(list, item)
-		}
-	}
-	return list
 }

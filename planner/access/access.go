@@ -49,6 +49,8 @@ const (
 	MonitorExec Mode = "monitor-exec"
 	// Logs reads the logs of all pods in the namespace. It works alone, and lets a failed run show them.
 	Logs Mode = "logs"
+	// Schedules is granted to no user. It prints the namespaces and cluster-scoped objects of the schedules, which Apply may not write.
+	Schedules Mode = "schedules"
 	// Init reads whole clusters to generate a topology, so it does not depend on one.
 	Init Mode = "init"
 )
@@ -58,6 +60,7 @@ func Modes() []Mode {
 	return []Mode{
 		ReadOnly, Plan, Apply, Drill, Destroy, DestroyData, Volumes, Resize, Preflight, Probe, DNSServe, DNSSync, DNSVerify, DNSStub, SQL,
 		Backup, BackupVerify, RestoreDrill, RestoreDrillInNamespace, Restore, ProfileTest, Monitor, MonitorExec, Logs, Init,
+		Schedules,
 	}
 }
 
@@ -75,6 +78,8 @@ type TargetCluster struct {
 	Proxies bool
 	// Webhook is true with spec.evictionWebhook.
 	Webhook bool
+	// Tasks names the schedules and the monitor.
+	Tasks []string
 	// Inside is true if the DNS server runs inside the clusters. Others names the other clusters.
 	Inside bool
 	Others []string
@@ -135,6 +140,7 @@ func Requirements(mode Mode, s TargetCluster) []Requirement {
 	if add, standalone := map[Mode]func(){
 		SQL: b.addDatabaseClient, Volumes: b.addVolumeRetention, Init: b.addDiscovery, Logs: b.addLogs,
 		Resize: b.addVolumeExpansion, ProfileTest: b.addProfileTest, Monitor: b.addMonitor, MonitorExec: b.addMonitorExec,
+		Schedules: func() {},
 	}[mode]; standalone {
 		add() // these modes do not need the reads below
 		return b.sortedRequirements()

@@ -9,6 +9,7 @@ func (b *requirementsBuilder) addDestroy() {
 	}
 	b.addCommonRunPermissions()
 	b.addLoadBalancerAccess("delete")
+	b.addScheduleNamespaceDeletion()
 	const reason = "to delete the objects that quorate created"
 	for _, ref := range b.cluster.Owned {
 		if p := apiResourceOf(ref); !isNeverPruned(p.kind) {

@@ -3,6 +3,7 @@ package access
 import (
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 func (b *requirementsBuilder) addWebhookReads() {
@@ -27,5 +28,5 @@ func (b *requirementsBuilder) addWebhookSecretAccess(optional bool, verbs ...str
 // isWithheldFromPlans reports whether a user who only plans goes without a permission that a Role of the overlay grants.
 func (b *requirementsBuilder) isWithheldFromPlans(role regions.ObjectRef, group, resource string) bool {
 	return group == coreGroup && (resource == "secrets" || resource == "serviceaccounts/token") ||
-		drains.IsObject(b.cluster.Deployment, role)
+		drains.IsObject(b.cluster.Deployment, role) || schedules.IsObject(b.cluster.Deployment, role)
 }

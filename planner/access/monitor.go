@@ -14,6 +14,7 @@ func (b *requirementsBuilder) addMonitor() {
 	b.addStateReads()
 	credentials := regions.CredentialsSecretName(b.cluster.Deployment)
 	b.list = slices.DeleteFunc(b.list, func(n Requirement) bool { return n.Optional && n.Resource != "nodes" && n.Name != credentials })
+	b.addScheduleReads()
 }
 
 // addMonitorExec adds the permissions to run the profile's read-only commands.

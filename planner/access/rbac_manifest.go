@@ -2,6 +2,7 @@ package access
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,7 +19,7 @@ type Subject struct {
 	Namespace string
 }
 
-// ManifestForSubjects is like Manifest, and lists every subject in each binding.
+// ManifestForSubjects returns the roles of a mode, and a binding for each subject, so that granting them revokes no other subject's.
 func ManifestForSubjects(mode Mode, s TargetCluster, required []Requirement, subjects []Subject) string {
 	byNamespace := map[string][]Requirement{}
 	for _, n := range required {
@@ -33,7 +34,10 @@ func ManifestForSubjects(mode Mode, s TargetCluster, required []Requirement, sub
 		} else if namespace == "" {
 			w.name = fmt.Sprintf("quorate-%s-%s-%s", s.Namespace, s.Deployment, mode) // unique in the cluster
 		}
-		documents = append(documents, w.renderRole(byNamespace[namespace]), w.renderRoleBinding(subjects))
+		documents = append(documents, w.renderRole(byNamespace[namespace]))
+		for _, subject := range subjects {
+			documents = append(documents, w.renderRoleBinding(subject))
+		}
 	}
 	return strings.Join(documents, "---\n")
 }
@@ -56,9 +60,9 @@ func (w *rbacWriter) scopedKind(kind string) string {
 	return kind
 }
 
-func (w *rbacWriter) startObject(kind string) {
+func (w *rbacWriter) startObject(kind, name string) {
 	w.text.Reset()
-	w.writeLine("apiVersion: %s/v1\nkind: %s\nmetadata:\n  name: %q", rbacGroup, kind, w.name)
+	w.writeLine("apiVersion: %s/v1\nkind: %s\nmetadata:\n  name: %q", rbacGroup, kind, name)
 	if w.namespace != "" {
 		w.writeLine("  namespace: %q", w.namespace)
 	}
@@ -66,7 +70,7 @@ func (w *rbacWriter) startObject(kind string) {
 }
 
 func (w *rbacWriter) renderRole(required []Requirement) string {
-	w.startObject(w.scopedKind("Role"))
+	w.startObject(w.scopedKind("Role"), w.name)
 	w.writeLine("rules:")
 	for _, r := range mergeIntoRules(required) {
 		w.writeLine("  # %s", r.reason)
@@ -80,16 +84,14 @@ func (w *rbacWriter) renderRole(required []Requirement) string {
 	return w.text.String()
 }
 
-func (w *rbacWriter) renderRoleBinding(subjects []Subject) string {
-	w.startObject(w.scopedKind("RoleBinding"))
+func (w *rbacWriter) renderRoleBinding(s Subject) string {
+	w.startObject(w.scopedKind("RoleBinding"), fmt.Sprintf("%s-%.5x", w.name, sha256.Sum256([]byte(s.Kind+"/"+s.Namespace+"/"+s.Name))))
 	w.writeLine("roleRef: {apiGroup: %s, kind: %s, name: %q}", rbacGroup, w.scopedKind("Role"), w.name)
 	w.writeLine("subjects:")
-	for _, s := range subjects {
-		if s.Kind == "ServiceAccount" {
-			w.writeLine("  - {kind: ServiceAccount, name: %q, namespace: %q}", s.Name, s.Namespace)
-		} else {
-			w.writeLine("  - {apiGroup: %s, kind: %s, name: %q}", rbacGroup, s.Kind, s.Name)
-		}
+	if s.Kind == "ServiceAccount" {
+		w.writeLine("  - {kind: ServiceAccount, name: %q, namespace: %q}", s.Name, s.Namespace)
+	} else {
+		w.writeLine("  - {apiGroup: %s, kind: %s, name: %q}", rbacGroup, s.Kind, s.Name)
 	}
 	return w.text.String()
 }

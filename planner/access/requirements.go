@@ -76,6 +76,7 @@ func (b *requirementsBuilder) addStateReads() {
 		b.addNamespaced("to read the status of the proxies", appsGroup, "deployments", regions.ProxyName(b.cluster.Deployment), "get")
 	}
 	b.addWebhookReads()
+	b.addScheduleReads()
 	if b.cluster.Secure {
 		b.addNamespaced("to read the replicas' public certificates (no private keys)", coreGroup, "configmaps",
 			regions.CertificatesName(b.cluster.Deployment), "get")
@@ -207,6 +208,8 @@ func (b *requirementsBuilder) addOverlayWrites(deletes bool) {
 		switch {
 		case p.kind == "Namespace" && !b.cluster.CreatesNamespace:
 			return []string{"patch"}
+		case b.needsAdministrator(p):
+			return nil
 		case !deletes && drains.IsClusterScopedObject(regions.ObjectRef{Kind: p.kind, Name: p.name}, b.cluster.Namespace):
 			return nil // write access to the webhook's configuration would expose every request to the API server
 		case deletes && b.mayPrune(p):
@@ -215,13 +218,15 @@ func (b *requirementsBuilder) addOverlayWrites(deletes bool) {
 		return []string{"create", "patch"}
 	})
 	for _, o := range b.cluster.Objects {
-		b.addPermissionsGrantedByRole(o, deletes)
+		if !b.needsAdministrator(apiResourceOf(objectRefOf(o))) {
+			b.addPermissionsGrantedByRole(o, deletes)
+		}
 	}
 	if !deletes {
 		return
 	}
 	for _, ref := range b.cluster.Owned {
-		if p := apiResourceOf(ref); b.mayPrune(p) {
+		if p := apiResourceOf(ref); b.mayPrune(p) && !b.needsAdministrator(p) {
 			b.addVerbs("to delete an object that is no longer in the overlay", false, p.group, p.resource, p.namespace, ref.Name, "get",
 				"delete")
 		}

@@ -20,6 +20,7 @@ func (b *requirementsBuilder) addApplyPermissions() {
 		b.addNamespaced("to read a password that spec.roles names", coreGroup, "secrets", name, "get")
 	}
 	b.addWebhookSecretAccess(false, "get", "create", "patch")
+	b.addScheduleTokens()
 	if name := b.cluster.ImportSecret; name != "" {
 		b.addVerbs("to pass the source's credentials to `quorate import`", true, coreGroup, "secrets", b.cluster.Namespace, name, "get")
 	}

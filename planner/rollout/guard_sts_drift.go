@@ -182,7 +182,7 @@ func (x *planExecution) markCreated(cluster, pool string) {
 // verifyFinalState checks, after the last step, that every replica runs the planned revision and image.
 func (x *planExecution) verifyFinalState(ctx context.Context) error {
 	if slices.ContainsFunc(x.plan.Steps, func(s planner.Step) bool {
-		return s.Payload.DiscardVolume || s.Payload.Replaces || s.Traits().KeepsTemplate
+		return s.Payload.DiscardVolume || s.Payload.Replaces || s.Traits().KeepsTemplate || s.Payload.IsScheduled
 	}) {
 		return nil // this run updates no replicas
 	}

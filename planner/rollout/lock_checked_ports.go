@@ -64,6 +64,10 @@ func (l lockCheckedImports) PollImport(ctx context.Context, request dbimport.Req
 
 type lockCheckedWebhooks struct{ lockCheckedPorts }
 
+func (l lockCheckedWebhooks) IssueScheduleTokens(ctx context.Context, cluster string, tasks, peers []string) error {
+	return l.write(func() error { return l.ports.Webhooks.IssueScheduleTokens(ctx, cluster, tasks, peers) })
+}
+
 func (l lockCheckedWebhooks) IssueWebhookCredentials(ctx context.Context, cluster string, peers []string) error {
 	return l.write(func() error { return l.ports.Webhooks.IssueWebhookCredentials(ctx, cluster, peers) })
 }

@@ -187,7 +187,7 @@ type Ports struct {
 	Proxies             ProxyReader
 	Imports             Importer
 	Accounts            AccountStore
-	Webhooks            WebhookInstaller
+	Webhooks            PeerCredentials
 	Lender              LockLender
 	Journal             Journal
 	Now                 func() time.Time

@@ -25,7 +25,8 @@ func (a applyStep) recordInventory(ctx context.Context) error {
 	declared, _ := a.run.Topology.ClusterByName(a.step.Cluster)
 	desired := a.run.Desired[a.step.Cluster]
 	err = a.run.State.Update(ctx, a.step.Cluster, func(r *regions.StateConfigMap) error {
-		r.Inventory = mergeInventory(planner.OwnedObjects(r.Inventory, declared.Namespace, desired), desired)
+		r.Inventory = mergeInventory(planner.OwnedObjects(r.Inventory, a.run.plan.Deployment, declared.Namespace, desired), desired)
+		r.Schedules.IsRestoredCopy = r.Schedules.IsRestoredCopy || a.run.Topology.HasSchedules() && a.run.plan.RestoresCopy()
 		r.Database.Slots, r.Database.Zone = a.run.Slots, a.run.Topology.Spec.DNS.Zone
 		r.NonVoting, r.StaleConfig = regions.NonVotingPoolsOf(a.run.Topology), r.StaleConfig.StillRunning(v.states[a.step.Cluster])
 		r.Database.Released = stillReleasedPools(v.states[a.step.Cluster], r.Database.Released)

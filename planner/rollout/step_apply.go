@@ -120,7 +120,8 @@ func (r pruneStep) performStep(ctx context.Context) error {
 	if err := r.journalIntent(ctx, r.step.Summary, clusterSnapshot{}); err != nil {
 		return err
 	}
-	for _, ref := range r.step.Payload.Objects {
+	refs, last := splitScheduleRemains(r.run.plan.Deployment, r.step.Payload.Objects)
+	for _, ref := range refs {
 		remove := r.deleteManagedObject
 		if ref.IsBuiltinKind("StatefulSet") {
 			remove = r.deleteReadStatefulSet
@@ -131,7 +132,10 @@ func (r pruneStep) performStep(ctx context.Context) error {
 			return withHintIfDenied(err, hintIfDeleteDenied)
 		}
 	}
-	if err := r.waitForDeletion(ctx, r.step.Payload.Objects...); err != nil {
+	if err := r.waitForDeletion(ctx, refs...); err != nil {
+		return err
+	}
+	if err := r.deleteScheduleRemains(ctx, last); err != nil {
 		return err
 	}
 	return r.run.State.Update(ctx, r.step.Cluster, func(record *regions.StateConfigMap) error {

@@ -87,6 +87,9 @@ func (c certificatesStep) verifyStep(ctx context.Context) error {
 	if err := c.waitUntilPresented(ctx, &trusted); err != nil {
 		return err
 	}
+	if c.step.Payload.IsScheduled { // its CAs are unchanged
+		return c.markCertificatesVerified(ctx, trusted)
+	}
 	if err := c.waitUntilProxiesTrust(ctx, trusted); err != nil {
 		return err
 	}

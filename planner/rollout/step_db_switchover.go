@@ -67,7 +67,7 @@ func (s switchoverStep) moveLeader(ctx context.Context, candidates [][]regions.R
 			return false
 		}
 		selectLeader := s.databaseClient().client().SelectLeader
-		if s.step.Payload.IsRequested {
+		if s.isManual() {
 			selectLeader = s.databaseClient().client().SelectSuccessor
 		}
 		choice = selectLeader(ctx, s.run.Profile, seen.sortedStates(), candidates)
@@ -85,6 +85,9 @@ func (s switchoverStep) moveLeader(ctx context.Context, candidates [][]regions.R
 		return choice, errors.New(pause)
 	case s.step.Payload.IsRequested && s.run.isStopRequested(ctx): // the selection is slow if a replica hangs
 		return choice, cmp.Or(context.Cause(ctx), ErrStopped)
+	}
+	if err := s.recordLeaderMove(ctx, seen, choice.Target); err != nil {
+		return choice, err
 	}
 	return choice, s.transferAndVerify(ctx, seen, choice)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/dns"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -129,8 +130,7 @@ func (w cleanUpClusterStep) stateConfigMapRef() regions.ObjectRef {
 // deleteObjects deletes everything but the state ConfigMap, and waits until it is gone, including StatefulSets that an earlier run
 // deleted.
 func (w cleanUpClusterStep) deleteObjects(ctx context.Context, state regions.ClusterState) error {
-	refs := slices.DeleteFunc(slices.Clone(w.step.Payload.Objects),
-		func(ref regions.ObjectRef) bool { return ref == w.stateConfigMapRef() })
+	refs, last := splitScheduleRemains(w.run.plan.Deployment, lists.Difference(w.step.Payload.Objects, []regions.ObjectRef{w.stateConfigMapRef()}))
 	for _, ref := range refs {
 		var err error
 		if ref.IsBuiltinKind("StatefulSet") {
@@ -148,7 +148,10 @@ func (w cleanUpClusterStep) deleteObjects(ctx context.Context, state regions.Clu
 			Name: name,
 		})
 	}
-	return w.waitForDeletion(ctx, refs...)
+	if err := w.waitForDeletion(ctx, refs...); err != nil {
+		return err
+	}
+	return w.deleteScheduleRemains(ctx, last)
 }
 
 // deleteEmptyStatefulSet fails if the StatefulSet has replicas. Any PVCs that it would cascade to have been renamed or deleted by now.

@@ -72,6 +72,7 @@ func stepHandlers() []stepHandler {
 		{planner.KindHook, planner.HookScripts, newUpdateScriptsAction},
 		{planner.KindHook, planner.HookProxies, newCheckProxiesAction},
 		{planner.KindHook, planner.HookWebhook, newWebhookAction},
+		{planner.KindHook, planner.HookScheduleTokens, func(b stepBase) stepAction { return scheduleTokensStep{b} }},
 		{planner.KindHook, planner.HookAccounts, newAccountsAction},
 		{planner.KindHook, planner.HookImport, newImportAction},
 		{planner.KindHook, planner.HookSecret, newGeneratedSecretAction},

@@ -30,7 +30,7 @@ func TestEveryStepKindHasHandler(t *testing.T) {
 	x.Secrets, x.Images, x.ConfigMaps = struct{ GeneratedSecrets }{}, struct{ ImageRunner }{}, struct{ ConfigMapReader }{}
 	topology.Spec.Endpoints, x.Proxies = &regions.Endpoints{}, struct{ ProxyReader }{}
 	x.Profile.Import, x.Imports = &profiles.Import{}, struct{ Importer }{}
-	x.Webhooks, x.Accounts = struct{ WebhookInstaller }{}, struct{ AccountStore }{}
+	x.Webhooks, x.Accounts = struct{ PeerCredentials }{}, struct{ AccountStore }{}
 	for _, kind := range planner.AllTraits() {
 		if kind.Kind == planner.KindHook && kind.Hook == "" {
 			continue // a hook of another quorate version

@@ -9,8 +9,10 @@ import (
 	"quorate.dev/quorate/regions/drains"
 )
 
-// WebhookInstaller issues the credentials of the eviction webhooks. They never pass through the engine.
-type WebhookInstaller interface {
+// PeerCredentials issues the credentials of the eviction webhooks and the schedules. They never pass through the engine.
+type PeerCredentials interface {
+	// IssueScheduleTokens gives a cluster's tasks new tokens for the peers.
+	IssueScheduleTokens(ctx context.Context, cluster string, tasks, peers []string) error
 	// IssueWebhookCredentials gives a cluster's webhook new tokens for the peers. It also renews the certificate if that is due.
 	IssueWebhookCredentials(ctx context.Context, cluster string, peers []string) error
 }

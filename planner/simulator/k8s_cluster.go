@@ -51,6 +51,7 @@ type fakeCluster struct {
 	term                  regions.Term // the term in the Lease, regardless of its holder
 	evictionsBlockedUntil time.Time
 	webhook               fakeWebhook
+	scheduleTokens        map[string][]regions.Credential // by task
 	apiUnreachable        bool
 	lostNodes             map[regions.ReplicaID][]func() // by replica: the actions that are deferred until the node is back
 	outOfService          map[int]bool                   // the nodes that have that taint
@@ -199,7 +200,7 @@ func (c *fakeCluster) observedState() regions.ClusterState {
 		state.MemberList = new(c.memberList)
 	}
 	state.Stored, state.DNSServer, state.Certificates = c.stateConfigMap, c.dnsServerState(), c.withIssuedCertificates(c.certificates)
-	state.Proxies, state.Webhook = c.proxiesState(), c.webhookState()
+	state.Proxies, state.Webhook, state.Schedules = c.proxiesState(), c.webhookState(), c.schedulesState()
 	if state.Certificates == nil && c.sim.topology.IssuesCertificates() && c.sim.hasIssuedCertificates() {
 		state.Certificates = &regions.CertificatesState{IsMissing: true}
 	}

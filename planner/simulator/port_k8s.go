@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 type objectsPort struct{ *simulatedRun }
@@ -53,7 +54,7 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 		c.objects[ref] = object
 		if endpoints.IsProxyObject(p.sim.topology, ref) {
 			c.reconcileProxies()
-		} else if !drains.IsObject(p.sim.topology.Metadata.Name, ref) {
+		} else if name := p.sim.topology.Metadata.Name; !drains.IsObject(name, ref) && !schedules.IsObject(name, ref) {
 			c.reconcileDNSServer(ref)
 		}
 		c.recordChange()

@@ -59,7 +59,7 @@ func (r *simulatedRun) Watch(ctx context.Context, cluster string) <-chan rollout
 			})
 			// these are not watched
 			state.Stored, state.Lease, state.DNSServer, state.Certificates = regions.StateConfigMap{}, nil, nil, nil
-			state.Webhook = nil
+			state.Webhook, state.Schedules = nil, nil
 			state.MemberList, state.RetainedPVCs, state.PVCs = nil, nil, withoutResizeEvents(state.PVCs)
 			if r.sim.sleepUnlocked(ctx, lag) != nil {
 				return

@@ -80,6 +80,7 @@ func (b *proposalBuilder) renderTopology(p survivalGoal) []byte {
 	b.writeSurvivalTLSAndLocality(w, p)
 	b.writeDNS(w)
 	b.writeEvictionWebhook(w)
+	b.writeSchedules(w)
 	b.writeUpdateOrder(w)
 	w.writeLinef("  regions:")
 	b.writeClusters(w)
@@ -151,11 +152,6 @@ func (b *proposalBuilder) writeWorkload(w *yamlWriter) {
 		w.writeComment(2, "One address for applications in every cluster: the Service "+regions.EndpointServiceName(c.Name)+". Use the "+
 			"official image, or a copy of it in your registry. Add threads if a proxy needs more than one core.")
 		w.writeLinef("  endpoints: {image: %q, threads: 1}", b.officialImage(e.Image))
-	}
-	if b.profile.Archive != nil {
-		w.writeComment(2, "Backups and point-in-time recovery. Create the Secret in every cluster, then enable this block.")
-		w.writeLinef("  # archive:\n  #   secret: %s-archive\n  #   retentionDays: 14\n  #   repository: %s", c.Name,
-			b.profile.Archive.Example)
 	}
 	if quota := regions.InitialDataQuota(c.Profile, c.Size); quota != "" {
 		w.writeComment(2, "The database rejects writes once its data reaches this size. You can raise the quota later.")
@@ -248,8 +244,8 @@ func (b *proposalBuilder) writeTLS(w *yamlWriter) {
 		w.writeLinef("  tls:\n    mode: cert-manager")
 		w.writeComment(4, IssuerAdvice)
 		w.writeLinef("    issuer: {name: %s, kind: %s}", strings.Trim(yamlFlowSequence([]string{issuer}), "[]"), b.choices.IssuerKind)
-		w.writeComment(4, "quorate distributes renewed certificates only after all replicas trust the issuing CA. You must run `quorate "+
-			"certs renew` every week. To generate a CronJob for that, run `quorate certs schedule`.")
+		w.writeComment(4, "quorate distributes renewed certificates only after all replicas trust the issuing CA. spec.schedules.renewal does "+
+			"that. Without it, run `quorate certs renew` every week.")
 		w.writeLinef("    handOn: %s", regions.CertDistributionEnabled)
 	case b.profile.HasBuiltinManifests():
 		w.writeComment(2, "By default, quorate issues the TLS certificates for the replicas and their clients.", chooseFirst)

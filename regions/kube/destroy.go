@@ -63,6 +63,17 @@ func (r objectRemover) DeletePVC(ctx context.Context, namespace, name string) er
 // RemoveNamespace deletes a namespace that quorate created, if it contains only the objects that Kubernetes adds to every namespace.
 // Otherwise it returns the reason why the namespace remains.
 func (r objectRemover) RemoveNamespace(ctx context.Context, name string) (reason string, err error) {
+	return r.removeNamespace(ctx, name, r.findRemainingObjects)
+}
+
+// RemoveScratchNamespace is RemoveNamespace for a namespace whose content is not worth keeping.
+func (r objectRemover) RemoveScratchNamespace(ctx context.Context, name string) (reason string, err error) {
+	return r.removeNamespace(ctx, name, func(context.Context, string) ([]string, error) { return nil, nil })
+}
+
+func (r objectRemover) removeNamespace(ctx context.Context, name string, findRemaining func(context.Context, string) ([]string, error)) (
+	reason string, err error,
+) {
 	t, err := r.resolveRef(ctx, regions.ObjectRef{APIVersion: "v1", Kind: "Namespace", Name: name})
 	if err != nil {
 		return "", err
@@ -76,7 +87,7 @@ func (r objectRemover) RemoveNamespace(ctx context.Context, name string) (reason
 	}); len(others) > 0 || len(live.GetManagedFields()) == 0 {
 		return "the namespace has field managers other than quorate: " + cmp.Or(strings.Join(others, ", "), "unknown"), nil
 	}
-	remaining, err := r.findRemainingObjects(ctx, name)
+	remaining, err := findRemaining(ctx, name)
 	if len(remaining) > 0 {
 		return "the namespace still contains " + strings.Join(remaining, ", "), err
 	}

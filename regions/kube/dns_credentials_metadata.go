@@ -35,7 +35,7 @@ func (s credentialStore) publishTokenMetadata(ctx context.Context, scope Scope, 
 		return fmt.Errorf("cluster %s: cannot encode credential metadata: %w", s.name, err)
 	}
 	metadata := map[string]any{"name": scope.credentialsConfigMap(), "namespace": scope.Namespace}
-	if !scope.isWebhook { // its ConfigMap is part of the overlay
+	if !scope.isInOverlay() { // its ConfigMap is part of the overlay
 		metadata["labels"] = scope.serverLabels()
 	}
 	t, err := s.resolveObject(ctx, map[string]any{
@@ -68,7 +68,11 @@ func (s credentialStore) credentialStatesFromConfigMap(ctx context.Context, scop
 		scope.DNSServer.Now().Sub(metadata.Seen) > publishedMetadataMaxAge {
 		return nil, false, nil
 	}
-	return credentialStatesFromMetadata(metadata.Credentials, *scope.DNSServer, func(cluster string) string {
-		return metadata.Credentials[cluster].renewalReason(scope.DNSServer.Watches[cluster], scope.DNSServer.Now())
-	}), true, nil
+	return metadata.credentialStates(*scope.DNSServer), true, nil
+}
+
+func (m publishedTokenMetadata) credentialStates(scope DNSServerScope) []regions.Credential {
+	return credentialStatesFromMetadata(m.Credentials, scope, func(cluster string) string {
+		return m.Credentials[cluster].renewalReason(scope.Watches[cluster], scope.Now())
+	})
 }

@@ -31,8 +31,9 @@ type TokenRenewalScope struct {
 	// Namespaces maps clusters to the namespace of their ServiceAccount. Tokens for other clusters are not renewed.
 	Namespaces map[string]string
 	Now        func() time.Time
-	// Webhook selects the eviction webhook's Secret. All its tokens are renewed, whatever Namespaces has.
+	// Webhook selects the eviction webhook's Secret, and Task that of a task. All its tokens are renewed, whatever Namespaces has.
 	Webhook bool
+	Task    string
 }
 
 // TokenRenewer renews the tokens with which a cluster's DNS server watches the other clusters. Before half of a token's lifetime has
@@ -104,7 +105,7 @@ func (r *TokenRenewer) publishMetadataIfStale(ctx context.Context) {
 }
 
 func (r *TokenRenewer) secretScope() Scope {
-	return Scope{Deployment: r.scope.Deployment, Namespace: r.scope.Namespace, isWebhook: r.scope.Webhook}
+	return Scope{Deployment: r.scope.Deployment, Namespace: r.scope.Namespace, isWebhook: r.scope.Webhook, task: r.scope.Task}
 }
 
 // dropSupersededTokens drops pending tokens for which the Secret has an equally new token, a different ServiceAccount or no entry.
@@ -128,7 +129,7 @@ func (r *TokenRenewer) renewTokenIfDue(ctx context.Context, cluster string) {
 		issued, expires = g.Issued, g.Expires
 	}
 	namespace, inScope := r.scope.Namespaces[cluster]
-	if r.scope.Webhook {
+	if r.secretScope().isInOverlay() {
 		namespace, inScope = parseTokenClaims(r.lastRead.tokens[cluster]).Namespace, true
 	}
 	if !inScope || r.lastRead.kubeconfigEntries[cluster] == nil || !r.isRenewalDue(issued, expires) {

@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // requestedTokenLifetime may be shortened by the API server (kube-apiserver --service-account-max-token-expiration).
@@ -65,6 +66,9 @@ func (s credentialStore) ensureTokenServiceAccount(ctx context.Context, scope Sc
 	if scope.isWebhook { // the overlay has the ServiceAccount
 		return drains.QualifiedName(scope.Deployment, scope.Holder), nil
 	}
+	if scope.task != "" {
+		return schedules.PeerAccount(scope.task, scope.Holder), nil
+	}
 	if scope.Holder == "" {
 		return shared, nil
 	}
@@ -108,8 +112,8 @@ func (s credentialStore) StoreGrants(ctx context.Context, scope Scope, grants []
 		return fmt.Errorf("internal error: quorate tried to store credentials for an in-cluster DNS server in %s, but the topology has "+
 			"no such server. Report this bug in quorate", s.name)
 	}
-	if scope.isWebhook {
-		if err := s.ensureOwnedWebhookSecret(ctx, scope); err != nil {
+	if scope.isInOverlay() {
+		if err := s.ensureOwnedSecret(ctx, scope); err != nil {
 			return err
 		}
 	}
@@ -156,7 +160,7 @@ func (s credentialStore) applyCredentials(ctx context.Context, scope Scope, curr
 // logged.
 func (s credentialStore) enableMetadataPublishing(ctx context.Context, scope Scope, current *credentialSet) {
 	var err error
-	if !scope.isWebhook { // the overlay has the Role
+	if !scope.isInOverlay() { // the overlay has the Role
 		err = s.applyDNSServerObjects(ctx, scope, regions.CredentialStatusRBAC(scope.Deployment, scope.Namespace))
 	}
 	if err == nil {

@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // compareConcurrency limits concurrent comparisons in one cluster. Round trips dominate, so it exceeds the size of a typical overlay. A
@@ -33,7 +34,8 @@ type objectComparer struct {
 func (c objectComparer) Compare(ctx context.Context, scope Scope, objects []map[string]any) ([]regions.ObjectState, error) {
 	return c.compareAll(ctx, scope, objects, func(ctx context.Context, t resolvedObject) (regions.ObjectState, error) {
 		state, err := c.compareObject(ctx, t, scope.TakeFrom)
-		if _, forbidden := errors.AsType[*Forbidden](err); forbidden && drains.IsClusterScopedObject(t.ref, scope.Namespace) {
+		isPrivileged := drains.IsClusterScopedObject(t.ref, scope.Namespace) || schedules.NeedsAdministrator(scope.Deployment, t.ref)
+		if _, forbidden := errors.AsType[*Forbidden](err); forbidden && isPrivileged {
 			state, err = c.compareClientSide(ctx, t) // a dry run needs write access, which only an apply has
 			state.ClientSide = "no permission for a dry run"
 		}

@@ -57,8 +57,11 @@ type Scope struct {
 	Proxies bool
 	// Webhook describes the eviction webhook, like DNSServer. It is nil if there is none.
 	Webhook *DNSServerScope
-	// isWebhook makes the functions for the DNS server's Deployment and credentials act on those of the webhook.
+	// Schedules describes the schedules and the monitor, like DNSServer. It is nil if they are not read.
+	Schedules *DNSServerScope
+	// isWebhook and task select another holder of tokens than the DNS server (token_holders.go).
 	isWebhook bool
+	task      string
 	// Holder is the cluster whose DNS server will use an issued token. If it is empty, the token is for the shared ServiceAccount.
 	Holder string
 }
@@ -102,7 +105,9 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 	var services loadBalancerServices
 	var proxies *appsv1.Deployment
 	var webhook *regions.EvictionWebhookState
+	var tasks *regions.SchedulesState
 	err := runConcurrently(
+		func() (err error) { tasks, err = o.dnsServers.credentials.readSchedulesState(ctx, scope); return err },
 		func() (err error) { webhook, err = o.dnsServers.readWebhookState(ctx, scope); return err },
 		func() (err error) { proxies, err = o.getProxyDeployment(ctx, scope); return err },
 		func() error {
@@ -144,7 +149,7 @@ func (o stateObserver) Observe(ctx context.Context, scope Scope) (regions.Cluste
 	state.Stored, state.Lease, state.DNSServer, state.Certificates = record, lease, dnsServer, certificates
 	state.ElsewhereNamespaces, state.Neighbours, state.MemberList = others.namespaces, others.neighbours, memberList
 	state.LoadBalancers, state.ForeignServices, state.Proxies = services.own, services.foreign, toProxiesState(scope, proxies, objects.pods)
-	state.Webhook = webhook
+	state.Webhook, state.Schedules = webhook, tasks
 	o.addDeploymentProblems(ctx, scope, objects.pods, &state, proxies)
 	state.MarkRetainedInPlace()
 	recordUnreadableResources(&state, map[string]bool{

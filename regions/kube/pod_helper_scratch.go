@@ -30,6 +30,8 @@ type Scratch struct {
 	WasEmpty bool
 	// ConfigMaps are created in the namespace.
 	ConfigMaps []corev1.ConfigMap
+	// SecretCopies names the copies of the deployment's Secrets that are created in Namespace, by the name of the original.
+	SecretCopies map[string]string
 	// Volume is the name of the PV, once it is known. Provisioned is set if the PV was created for this PVC, and Remains if it will
 	// outlive the namespace.
 	Volume               string
@@ -56,13 +58,19 @@ func (h helperPodClient) CreateScratch(
 			return err
 		}
 		for _, ref := range secrets {
-			if err := h.copySecret(ctx, scope.Namespace, s.Name, ref.Name); err != nil {
+			if err := h.copySecret(ctx, scope.Namespace, ref.Name, metav1.ObjectMeta{Namespace: s.Name, Name: ref.Name}); err != nil {
 				return err
 			}
 		}
 	}
 	if err := h.createScratchPVC(ctx, scope, s, template); err != nil {
 		return err
+	}
+	for from, to := range s.SecretCopies {
+		err := h.copySecret(ctx, scope.Namespace, from, metav1.ObjectMeta{Namespace: s.Namespace, Name: to, OwnerReferences: s.Owner()})
+		if err != nil {
+			return err
+		}
 	}
 	for _, c := range s.ConfigMaps {
 		c.ObjectMeta = metav1.ObjectMeta{Namespace: s.NamespaceName(), Name: c.Name, OwnerReferences: s.Owner()}
@@ -152,14 +160,14 @@ func (h helperPodClient) getNamespaceIfExists(ctx context.Context, name string) 
 }
 
 // copySecret ignores a missing Secret, as the kubelet does for image pulls.
-func (h helperPodClient) copySecret(ctx context.Context, from, to, name string) error {
+func (h helperPodClient) copySecret(ctx context.Context, from, name string, to metav1.ObjectMeta) error {
 	secret, err := nilIfNotFound(getObject(ctx, h.connection, "Secret", h.clientset.CoreV1().Secrets, from, name))
 	if err != nil || secret == nil {
 		return err
 	}
-	copied := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: to, Name: name}, Type: secret.Type, Data: secret.Data}
-	return h.doRequest(ctx, "create Secret/"+to+"/"+name, func(ctx context.Context) error {
-		_, err := h.clientset.CoreV1().Secrets(to).Create(ctx, copied, metav1.CreateOptions{FieldManager: ManagerQuorate})
+	copied := &corev1.Secret{ObjectMeta: to, Type: secret.Type, Data: secret.Data}
+	return h.doRequest(ctx, "create Secret/"+to.Namespace+"/"+to.Name, func(ctx context.Context) error {
+		_, err := h.clientset.CoreV1().Secrets(to.Namespace).Create(ctx, copied, metav1.CreateOptions{FieldManager: ManagerQuorate})
 		return err
 	})
 }

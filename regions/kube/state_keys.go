@@ -36,6 +36,7 @@ func stateKeys(r *regions.StateConfigMap) []stateKey {
 		{name: "returning.json", field: &r.Returning, deleteWhenEmpty: true, critical: true},
 		{name: "non-voting.json", field: &r.NonVoting, deleteWhenEmpty: true},
 		{name: "leader-regions.json", field: &r.LeaderRegions, deleteWhenEmpty: true},
+		{name: "schedules.json", field: &r.Schedules, deleteWhenEmpty: true},
 		{name: "stale-config.json", field: &r.StaleConfig, deleteWhenEmpty: true},
 		{name: "restart.json", field: &r.Restart, deleteWhenEmpty: true},
 		{name: "changes.json", field: &r.Changes},

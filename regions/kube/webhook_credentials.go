@@ -12,7 +12,6 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -35,29 +34,6 @@ func webhookConfigurationRef(scope Scope) regions.ObjectRef {
 		APIVersion: "admissionregistration.k8s.io/v1", Kind: "ValidatingWebhookConfiguration",
 		Name: drains.QualifiedName(scope.Deployment, scope.Namespace),
 	}
-}
-
-// IssueWebhookToken is IssueToken for the webhook of the cluster holder.
-func (s credentialStore) IssueWebhookToken(ctx context.Context, scope Scope, holder string, endpoint Endpoint) (TokenGrant, error) {
-	scope.Holder = holder
-	return s.IssueToken(ctx, scope.forWebhook(), endpoint)
-}
-
-// StoreWebhookTokens stores the grants. It keeps the tokens for clusters outside the scope, because the webhook follows the recorded
-// topology, which may still have them.
-func (s credentialStore) StoreWebhookTokens(ctx context.Context, scope Scope, grants []TokenGrant) error {
-	scope = scope.forWebhook()
-	current, err := s.readCredentials(ctx, scope)
-	if err != nil {
-		return err
-	}
-	watches := map[string]Endpoint{}
-	for cluster, entry := range current.kubeconfigEntries {
-		watches[cluster] = endpointFromKubeconfig(entry)
-	}
-	maps.Copy(watches, scope.Webhook.Watches)
-	scope.DNSServer = &DNSServerScope{Watches: watches, Now: scope.Webhook.Now}
-	return s.StoreGrants(ctx, scope, grants)
 }
 
 // StoreWebhookCredentials stores the grants, and issues and registers the serving certificate if that is due.
@@ -87,7 +63,7 @@ func (s credentialStore) StoreWebhookCredentials(ctx context.Context, scope Scop
 		}
 		bundle = slices.Concat(next[corev1.TLSCertKey], bundle)
 	}
-	err = s.patchAsWebhook(ctx, webhookConfigurationRef(scope), map[string]any{"webhooks": []any{map[string]any{
+	err = s.patchOutsideOverlay(ctx, webhookConfigurationRef(scope), map[string]any{"webhooks": []any{map[string]any{
 		"name":         "evictions.quorate.dev",
 		"clientConfig": map[string]any{"caBundle": bundle, "service": map[string]any{"path": string(next[WebhookPathKey])}},
 	}}})
@@ -95,7 +71,7 @@ func (s credentialStore) StoreWebhookCredentials(ctx context.Context, scope Scop
 		return err
 	}
 	secret := regions.ObjectRef{APIVersion: "v1", Kind: "Secret", Namespace: scope.Namespace, Name: drains.SecretName(scope.Deployment)}
-	return s.patchAsWebhook(ctx, secret, map[string]any{"data": next, "metadata": map[string]any{"ownerReferences": []any{
+	return s.patchOutsideOverlay(ctx, secret, map[string]any{"data": next, "metadata": map[string]any{"ownerReferences": []any{
 		map[string]any{"apiVersion": "v1", "kind": "ServiceAccount", "name": owner.Name, "uid": owner.UID}, // so that it is deleted with it
 	}}})
 }

@@ -19,44 +19,10 @@ import (
 const (
 	webhookReportKey     = "report.json"
 	webhookReportVersion = "1.1"
-	// managerWebhook is the field manager of what the overlay leaves out: the report, the certificate and its registration.
+	// managerWebhook is the field manager of what the overlay leaves out: the webhook's report, its certificate and that one's
+	// registration, and the records of the Jobs.
 	managerWebhook = "quorate-webhook"
 )
-
-// forWebhook returns the scope with which the functions for the DNS server act on the webhook.
-func (s Scope) forWebhook() Scope {
-	s.DNSServer, s.isWebhook = s.Webhook, true
-	return s
-}
-
-func (s Scope) serverName() string {
-	if s.isWebhook {
-		return regions.EvictionWebhookName(s.Deployment)
-	}
-	return regions.DNSServerName(s.Deployment)
-}
-
-func (s Scope) credentialsSecret() string {
-	if s.isWebhook {
-		return drains.SecretName(s.Deployment)
-	}
-	return regions.CredentialsSecretName(s.Deployment)
-}
-
-func (s Scope) credentialsConfigMap() string {
-	if s.isWebhook {
-		return drains.StatusName(s.Deployment)
-	}
-	return s.credentialsSecret()
-}
-
-func (s Scope) serverLabels() map[string]string {
-	labels := dnsServerLabels(s.Deployment)
-	if s.isWebhook {
-		labels[appNameLabel], labels[componentLabel] = "quorate-drain", regions.EvictionWebhookComponent
-	}
-	return labels
-}
 
 // readWebhookState returns nil if the scope has no webhook. A role that was printed without one may not read it, which is no error.
 func (a dnsServerReader) readWebhookState(ctx context.Context, scope Scope) (*regions.EvictionWebhookState, error) {
@@ -131,12 +97,12 @@ func (s credentialStore) editWebhookReport(ctx context.Context, scope Scope, edi
 	if err != nil {
 		return err
 	}
-	return s.patchAsWebhook(ctx, regions.ObjectRef{
+	return s.patchOutsideOverlay(ctx, regions.ObjectRef{
 		APIVersion: "v1", Kind: "ConfigMap", Namespace: scope.Namespace, Name: drains.StatusName(scope.Deployment),
 	}, map[string]any{"metadata": map[string]any{"resourceVersion": version}, "data": map[string]any{webhookReportKey: string(text)}})
 }
 
-func (s credentialStore) patchAsWebhook(ctx context.Context, ref regions.ObjectRef, patch map[string]any) error {
+func (s credentialStore) patchOutsideOverlay(ctx context.Context, ref regions.ObjectRef, patch map[string]any) error {
 	t, err := s.resolveRef(ctx, ref)
 	if err != nil {
 		return err

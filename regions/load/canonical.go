@@ -39,12 +39,16 @@ func CanonicalYAML(t *regions.Topology) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// StripComments returns a topology file without its comments, which may contain things that should not be stored in a cluster.
-func StripComments(data []byte) (string, error) {
+// RecordedText returns a topology file as the clusters store it. It has no comments, which may contain things that should not be stored.
+// It has no schedules and no monitor either: their live objects describe them, and an older eviction webhook would reject the fields.
+func RecordedText(data []byte) (string, error) {
 	node := readSingleDocument(data, "", newProblemCollector())
 	if node == nil {
 		return "", errors.New("the file does not contain a topology")
 	}
 	yamlnode.DropComments(node)
+	if spec := yamlnode.At(node, "spec"); yamlnode.At(spec, "schedules").Kind != 0 || yamlnode.At(spec, "monitor").Kind != 0 {
+		return regions.EncodeWithoutSpecFields(node, "schedules", "monitor")
+	}
 	return regions.EncodeYAMLNode(node)
 }

@@ -176,6 +176,10 @@ func (d *strictDecoder) decodeScalar(n *yaml.Node, into reflect.Value, path stri
 			return
 		}
 		into.SetInt(number)
+	case reflect.Bool:
+		if n.ShortTag() != "!!bool" || n.Decode(into.Addr().Interface()) != nil {
+			d.reportWrongType(n, path, "true or false")
+		}
 	default:
 		panic(fmt.Sprintf("internal error: cannot decode topology field %s: unsupported Go kind %s. Report this bug in quorate", path,
 			into.Kind()))

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // Strategic merge patches for fields that users look for in a topology, but that belong in a manifest. %s is the field with its value.
@@ -91,6 +92,8 @@ func workloadsAt(t *regions.Topology, path string) hintedWorkloads {
 	switch {
 	case isUnder("endpoints"):
 		return hintedWorkloads{"Deployment", regions.ProxyComponent, "proxy"}
+	case isUnder("monitor"):
+		return hintedWorkloads{"Deployment", schedules.MonitorComponent, "quorate"}
 	case isUnder("evictionWebhook"):
 		return hintedWorkloads{"Deployment", regions.EvictionWebhookComponent, "quorate"}
 	case strings.HasPrefix(path, "spec.dns") && t.InClusterDNSServer() != nil:

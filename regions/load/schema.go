@@ -91,6 +91,8 @@ func (b *schemaBuilder) schemaForType(t reflect.Type, path string) *schemaNode {
 		s.Type, s.AdditionalProps = "object", b.schemaForType(t.Elem(), path+".*")
 	case reflect.Int:
 		s.Type = "integer"
+	case reflect.Bool:
+		s.Type = "boolean"
 	case reflect.String:
 		s.Type = "string"
 		if number := unquotedNumberType(path); number != "" {

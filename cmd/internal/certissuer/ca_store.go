@@ -1,6 +1,7 @@
 package certissuer
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -9,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/certificates"
@@ -17,6 +19,23 @@ import (
 
 // caStore manages the copies of a deployment's CA in its clusters.
 type caStore struct{ Issuer }
+
+func (k caStore) casForIssuing(ctx context.Context, cluster string, generation int) (certificates.CAs, error) {
+	if k.OnlyCAOf == "" {
+		return k.ensureCAsForGeneration(ctx, generation)
+	}
+	own, err := k.readClusterCA(ctx, k.OnlyCAOf)
+	if err := cmp.Or(err, own.unreachable); err != nil {
+		return own.stored, err
+	}
+	current, err := k.Stores[cluster].PublishedCertificates(ctx, k.Scopes[cluster])
+	if found := own.stored; err == nil && (found.Present == nil || found.Present.IsKeyLost() ||
+		found.IssuingGeneration(generation) != generation || string(found.TrustBundle(generation)) != current.Trusted) {
+		err = failure.WithHint(fmt.Errorf("cluster %s does not store the key of the CA that the replicas in %s trust, and a Job does not "+
+			"change the CA", k.OnlyCAOf, cluster), "run `quorate certs renew`")
+	}
+	return own.stored, err
+}
 
 // ensureCAsForGeneration returns the CAs that a certificate generation needs, creating and replicating them if necessary. An unreachable
 // cluster is an error only if a CA has to be created.

@@ -60,6 +60,8 @@ type Deployment struct {
 	Dial func(context.Context, regions.ReplicaID, int) (net.Conn, error)
 	// CA is shared by all of the deployment's issuers in this process.
 	CA *SharedCAState
+	// OnlyCAOf is the cluster of a renewal Job, which can read no other copy of the CA, and must not change it.
+	OnlyCAOf string
 }
 
 // SharedCAState serialises access to a deployment's CA within this process, and holds the user-provided next CA.
@@ -88,7 +90,7 @@ func (p Issuer) Issue(ctx context.Context, cluster string, generation int) error
 	if p.Topology.HasExternalCertificates() {
 		return p.useExternalCertificates(ctx, cluster)
 	}
-	found, err := caStore{p}.ensureCAsForGeneration(ctx, generation)
+	found, err := caStore{p}.casForIssuing(ctx, cluster, generation)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ type backupCmd struct{ *app }
 
 func backupCommand(a *app) *cobra.Command {
 	cmd := newGroupCommand("backup", "Create, schedule, verify and restore backups",
-		backupCreateCommand(a), backupVerifyCommand(a), backupRestoreCommand(a), backupScheduleCommand(a), backupRecordCommand(a))
+		backupCreateCommand(a), backupVerifyCommand(a), backupRestoreCommand(a), backupRecordCommand(a))
 	cmd.SuggestFor = []string{"snapshot"}
 	return cmd
 }

@@ -18,7 +18,7 @@ type certsCmd struct{ *app }
 
 func certsCommand(a *app) *cobra.Command {
 	return newGroupCommand("certs", "Issue, check, renew and rotate TLS certificates",
-		certsClientCommand(a), certsCheckCommand(a), certsRenewCommand(a), certsRotateCommand(a), certsScheduleCommand(a))
+		certsClientCommand(a), certsCheckCommand(a), certsRenewCommand(a), certsRotateCommand(a))
 }
 
 func certsClientCommand(a *app) *cobra.Command {

@@ -19,7 +19,7 @@ type drillCmd struct{ *app }
 
 func drillCommand(a *app) *cobra.Command {
 	return newGroupCommand("drill", "Inject a real failure or restore a backup, and measure the result",
-		drillRunCommand(a), drillRevertCommand(a), drillListCommand(a), drillReportCommand(a), drillScheduleCommand(a), drillExitCommand())
+		drillRunCommand(a), drillRevertCommand(a), drillListCommand(a), drillReportCommand(a))
 }
 
 func drillRevertCommand(a *app) *cobra.Command {

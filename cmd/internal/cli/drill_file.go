@@ -49,7 +49,6 @@ func resolveDrillArg(cmd *cobra.Command, argument string) (string, error) {
 func flagsNotInDrillFile() []string {
 	return []string{
 		"auto-approve", "dry-run", "report", "notify-command", flagRunBackupCommand, flagSkipBackupCheck, assumeSafeFlag, "help",
-		flagDeferExitCode, "uploader",
 	}
 }
 
@@ -81,24 +80,24 @@ func parseDrillFile(data []byte, flags *pflag.FlagSet) (string, error) {
 	known := []string{"drill"}
 	flags.VisitAll(func(f *pflag.Flag) {
 		if !slices.Contains(flagsNotInDrillFile(), f.Name) {
-			known = append(known, drillFieldForFlag(f.Name))
+			known = append(known, f.Name)
 		}
 	})
 	var problems *multierror.Error
 	name := ""
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
-		value := fields[key]
+		value, flag := fields[key], flagForDrillField(key)
 		var err error
 		switch {
-		case drillFieldForFlag(key) != key && slices.Contains(known, drillFieldForFlag(key)):
-			err = fmt.Errorf("unknown field %q: the drill file equivalent of --%s is the field %q", key, key, drillFieldForFlag(key))
+		case flag != key && fields[flag].Kind != 0:
+			err = fmt.Errorf("field %q is the earlier name of %q: give only one of them", key, flag)
 		case key == flagSkipBackupCheck:
 			err = fmt.Errorf("a drill file cannot waive the backup check: pass --%s on the command line instead", key)
-		case !slices.Contains(known, key):
+		case !slices.Contains(known, flag):
 			err = fmt.Errorf("unknown field %q: %s", key, texts.SuggestName(key, known))
 		case key == "drill":
 			name = value.Value
-		case !flags.Changed(flagForDrillField(key)):
+		case !flags.Changed(flag):
 			err = setFlagFromField(flags, key, value)
 		}
 		if err != nil {
@@ -145,21 +144,19 @@ func flagValueHint(flag *pflag.Flag, value string) string {
 	return "see `quorate drill run --help`"
 }
 
-// storedDrillFields maps the fields of drill files to their flags, where the names differ.
-func storedDrillFields() map[string]string {
-	return map[string]string{
+// flagForDrillField also accepts the names that stored drill files have for six flags.
+func flagForDrillField(field string) string {
+	return cmp.Or(map[string]string{
 		"ask": "probe", "at-most": "max-replicas", "lasts": "duration", "recover": "max-recovery-time", "writes-lost": "max-lost-writes",
 		"watch": "observe",
-	}
+	}[field], field)
 }
 
-func drillFieldForFlag(flag string) string {
-	for field, name := range storedDrillFields() {
-		if name == flag {
-			return field
-		}
+// describeInvalidField words a flag's error for the topology's field of the same name.
+func describeInvalidField(err error) error {
+	if invalid, is := errors.AsType[*pflag.InvalidValueError](err); is {
+		flag := invalid.GetFlag()
+		return fmt.Errorf("field %q has invalid value %q: %s", flag.Name, invalid.GetValue(), flagValueHint(flag, invalid.GetValue()))
 	}
-	return flag
+	return err
 }
-
-func flagForDrillField(field string) string { return cmp.Or(storedDrillFields()[field], field) }

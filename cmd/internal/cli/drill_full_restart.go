@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/hashicorp/go-multierror"
@@ -39,14 +38,6 @@ func (o drillOptions) validateFullRestart(flags *pflag.FlagSet) error {
 		}
 	}
 	return problems.ErrorOrNil()
-}
-
-// validateSchedule rejects a scheduled full restart that would be refused every time.
-func (o drillOptions) validateSchedule() error {
-	if o.fullRestart && !o.expectUnavailable {
-		return errors.New("drill type \"full-restart\" causes an outage, so it requires " + o.settingName("expect-unavailable"))
-	}
-	return nil
 }
 
 func wholeDeploymentFailure(t *regions.Topology) simulator.Failure {

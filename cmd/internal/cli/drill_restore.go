@@ -20,10 +20,11 @@ import (
 	"quorate.dev/quorate/planner/drill"
 	"quorate.dev/quorate/planner/drill/restoredrill"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // restoreDrill is the drill type that injects no failure.
-const restoreDrill = "restore"
+const restoreDrill = schedules.RestoreDrill
 
 const (
 	randomRestoreTime = "random"

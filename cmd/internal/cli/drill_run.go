@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/drill/writeaudit"
 	"quorate.dev/quorate/planner/simulator"
+	"quorate.dev/quorate/regions"
 )
 
 type drillOptions struct {
@@ -30,14 +31,18 @@ type drillOptions struct {
 	expectUnavailable                  bool
 	skipBackupCheck                    bool
 	fromFile, fullRestart              bool
+	isDeclared                         bool // in spec.schedules
 	restore                            restoreDrillFlags
 	approvalOptions
 }
 
-// settingName names a flag in an error. If the drill comes from a file, it also names the file's field for that flag.
+// settingName names a flag in an error. A drill file or a topology has a field of the same name.
 func (o drillOptions) settingName(flag string) string {
-	if o.fromFile {
-		return fmt.Sprintf("--%s (field %q in the drill file)", flag, drillFieldForFlag(flag))
+	switch {
+	case o.isDeclared:
+		return fmt.Sprintf("field %q", flag)
+	case o.fromFile:
+		return "--" + flag + " (or its field in the drill file)"
 	}
 	return "--" + flag
 }
@@ -127,10 +132,8 @@ func drillRunCommand(a *app) *cobra.Command {
 			"and counts the acknowledged writes that were lost, if the profile can. With --write=false, it measures only reads.\n\n" +
 			"Press Ctrl-C to end a drill early. If quorate is killed, injected failures expire after one minute; `quorate drill revert` " +
 			"removes them immediately. If failover-failback is killed, run `quorate region restore`. To simulate a failure without any " +
-			"risk, use `quorate rehearse --lose`.\n\nFILE defines a drill in YAML, and flags override its fields. The fields are drill " +
-			"(the type), lose, write, expect-nodes, expect-unavailable, ask (--probe), at-most (--max-replicas), lasts (--duration), " +
-			"recover (--max-recovery-time), watch (--observe) and writes-lost (--max-lost-writes). The others have " +
-			"the names of their flags.",
+			"risk, use `quorate rehearse --lose`.\n\nFILE defines a drill in YAML, and flags override its fields. The field " +
+			"drill is the type, and the others have the names of their flags. To repeat a drill, declare it in spec.schedules.drills.",
 		Example: "  quorate drill run region-loss --lose eu --max-recovery-time 30s \\\n    --probe https://shop.example.com/healthz\n" +
 			"  quorate drill run replica-loss --lose use1/bank-0 --auto-approve\n" +
 			"  quorate drill run failover-failback --lose eu\n  quorate drill run full-restart --expect-unavailable\n" +
@@ -153,7 +156,6 @@ func drillRunCommand(a *app) *cobra.Command {
 	setDryRunUsage(cmd, "show the plan and the expected outcome without changing anything")
 	addExpectNodesFlag(cmd, a)
 	addBackupCommandFlag(cmd)
-	addDeferExitCodeFlag(cmd, a.process)
 	return cmd
 }
 
@@ -199,7 +201,7 @@ func (a drillCmd) runDrill(ctx context.Context, name string, o drillOptions) err
 				return p, err
 			}
 			p.clusters.IsMaintenance, p.clusters.Drill = true, &result
-			a.allowExternalPrograms(!o.dryRun)(p.clusters)
+			a.allowExternalPrograms(!o.dryRun && a.session.Job == nil)(p.clusters)
 			if result.Probes, err = buildDrillProbes(p.clusters, loss, o); err != nil {
 				return p, failure.InvalidInput(err)
 			}
@@ -239,7 +241,11 @@ func (a drillCmd) resolveTarget(ctx context.Context, name string, o drillOptions
 	if err != nil {
 		return simulator.Failure{}, err
 	}
-	loss, err := findDrillTarget(declared.Topology, name, o.target)
+	return findLimitedDrillTarget(declared.Topology, name, o)
+}
+
+func findLimitedDrillTarget(t *regions.Topology, name string, o drillOptions) (simulator.Failure, error) {
+	loss, err := findDrillTarget(t, name, o.target)
 	if err == nil && o.maxReplicas > 0 && len(loss.Replicas) > o.maxReplicas {
 		err = fmt.Errorf("this drill would affect %d replicas, but %s allows only %d", len(loss.Replicas), o.settingName("max-replicas"),
 			o.maxReplicas)

@@ -30,7 +30,7 @@ func rootCommandGroups() []commandGroup {
 		{"Troubleshooting Commands", []string{"logs", "explain", "support-bundle"}},
 		{"Failure Testing and Recovery Commands", []string{"rehearse", "drill", "backup", "recover", "region", "lock", "unlock"}},
 		{"Database, Storage and Network Commands", []string{"sql", "password", "profile", "volumes", "certs", "tokens", "dns"}},
-		{"Integration Commands", []string{"eviction-webhook", "monitor", "render", "rbac", "schema", "terraform"}},
+		{"Integration Commands", []string{"eviction-webhook", "job", "monitor", "render", "rbac", "schema", "terraform"}},
 		{"Other Commands", []string{"completion", "version", "help"}},
 	}
 }

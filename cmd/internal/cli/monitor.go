@@ -34,7 +34,8 @@ func monitorCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "monitor", SuggestFor: []string{"metrics", "exporter"},
 		Short: "Export fault tolerance and health as Prometheus metrics",
-		Long: "Serve Prometheus metrics about the deployment on /metrics, until interrupted.\n\n" +
+		Long: "Serve Prometheus metrics about the deployment on /metrics, until interrupted. spec.monitor runs this in every " +
+			"cluster; run it yourself only outside them.\n\n" +
 			"The metrics cover the survival goal, the quorum margin, replicas, certificates, backups, drills and runs. The command is " +
 			"read-only and takes no lock. It needs the RBAC modes monitor and monitor-exec (`quorate rbac`).\n\n" +
 			"The clusters are read in the background, so a scrape never waits for them. Every refresh re-reads the topology file and the " +
@@ -56,6 +57,7 @@ func monitorCommand(a *app) *cobra.Command {
 		"backup time, ID and data placement while no pod changes; 0s disables the cache")
 	flags.BoolVar(&o.access.QueryKubelets, "query-kubelets", false, "also read volume usage from the kubelets (needs nodes/proxy, which "+
 		"no RBAC mode grants)")
+	cmd.AddCommand(monitorRulesCommand(a))
 	return cmd
 }
 
@@ -87,7 +89,7 @@ func (a monitorCmd) serveMetrics(ctx context.Context, o monitorOptions) error {
 		return err
 	}
 	a.session.Monitor, a.session.Narration = &o.access, io.Discard
-	w, err := a.session.OpenClusters(ctx) // reports an invalid topology or kubeconfig, but contacts no cluster
+	deployment, err := a.deploymentName(ctx)
 	if err != nil {
 		return err
 	}
@@ -96,12 +98,24 @@ func (a monitorCmd) serveMetrics(ctx context.Context, o monitorOptions) error {
 		return failure.WithHint(fmt.Errorf("cannot serve metrics: %w", err), hintForListenError(err, "--listen"))
 	}
 	exporter := &monitor.Exporter{
-		Deployment: w.Topology.Metadata.Name, Interval: o.interval, Timeout: o.timeout, Now: a.now, Log: a.log,
+		Deployment: deployment, Interval: o.interval, Timeout: o.timeout, Now: a.now, Log: a.log,
 		Collect: func(ctx context.Context) (monitor.Snapshot, error) { return a.collectSnapshot(ctx, o) },
 	}
 	fmt.Fprintf(a.err, "serving the metrics of %s on http://%s/metrics\n", exporter.Deployment, listener.Addr())
 	go exporter.Run(ctx) // not awaited, because a credential plugin that hangs must not block the shutdown
 	return exporter.Serve(ctx, listener)
+}
+
+// deploymentName reports an invalid topology or kubeconfig, but contacts no cluster.
+func (a monitorCmd) deploymentName(ctx context.Context) (string, error) {
+	if job := a.session.Job; job != nil {
+		return job.Scope.Deployment, nil
+	}
+	w, err := a.session.OpenClusters(ctx)
+	if err != nil {
+		return "", err
+	}
+	return w.Topology.Metadata.Name, nil
 }
 
 // collectSnapshot observes the deployment as `quorate status` does, without reading Secrets or DNS records. It starts from the files and

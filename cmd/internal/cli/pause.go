@@ -39,17 +39,39 @@ func pauseCommand(a *app) *cobra.Command {
 
 func resumeCommand(a *app) *cobra.Command {
 	c := rolloutControlCmd{a}
+	var onlySchedules bool
 	cmd := &cobra.Command{
 		Use: "resume", SuggestFor: []string{"rollout resume"},
 		Short: "Resume paused rollouts",
 		Long: "Resume the runs that `quorate pause` has paused.\n\nThe change takes effect once a majority of clusters have recorded " +
 			"it. A waiting run continues within a few seconds.",
-		Example: "  quorate resume",
+		Example: "  quorate resume\n  quorate resume --schedules",
 		Args:    noArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return c.setPaused(cmd.Context(), false) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if onlySchedules {
+				return c.resumeSchedules(cmd.Context())
+			}
+			return c.setPaused(cmd.Context(), false)
+		},
 	}
+	cmd.Flags().BoolVar(&onlySchedules, "schedules", false, "instead, start the failure drills and uploads that a restore has suspended")
 	addDryRunFlag(cmd, a)
 	return cmd
+}
+
+func (a rolloutControlCmd) resumeSchedules(ctx context.Context) error {
+	clusters, err := a.session.ResumeSchedules(ctx)
+	text := "Resumed: the failure drills and uploads run at their next scheduled time."
+	switch {
+	case len(clusters) == 0 && err != nil:
+		return err
+	case len(clusters) == 0:
+		text = "No restore has suspended the schedules."
+	case a.session.DryRun:
+		text = describeDryRun(clusters, text)
+	}
+	_, writeErr := fmt.Fprintln(a.out, text)
+	return errors.Join(err, writeErr)
 }
 
 func (a rolloutControlCmd) setPaused(ctx context.Context, paused bool) error {

@@ -56,7 +56,6 @@ type process struct {
 	env                  func(string) string
 	interrupts           *session.InterruptDispatcher
 	reports              reportFiles
-	defersExitCode       bool
 	now                  func() time.Time
 	random               io.Reader
 	// suggestions completes the commands on standard error, and also on standard output if completesOutput is set.
@@ -136,16 +135,14 @@ func (p *process) runCommandLine(ctx context.Context, args []string) int {
 	}
 	var pending changesPendingError
 	var printed alreadyPrintedError
-	if err != nil && !errors.As(err, &pending) && !errors.As(err, &printed) {
+	if err != nil && !errors.As(err, &pending) && !errors.As(err, &printed) && !hasErrorType[jobFailedError](err) {
 		p.printError(err)
 	}
 	if reportErr := p.saveFinalReport(err); reportErr != nil {
 		return p.handleOutputError(reportErr, err)
-	} else if p.defersExitCode && p.reports.Recorder != nil {
-		return ExitOK
 	}
-	if deferred, ok := errors.AsType[deferredExitError](err); ok {
-		return deferred.code
+	if failed, ok := errors.AsType[jobFailedError](err); ok {
+		return failed.code
 	}
 	if writeErr := out.writeError(); writeErr != nil {
 		return p.handleOutputError(writeErr, err)

@@ -33,8 +33,8 @@ func rbacCommand(a *app) *cobra.Command {
 		Long: "Print the least-privilege RBAC manifests for one way of using quorate. No cluster is contacted.\n\n" +
 			"For each cluster, the output has a Role and RoleBinding in the deployment's namespace, and a ClusterRole and " +
 			"ClusterRoleBinding for the few permissions outside it. The rules are derived from the topology and its overlays, and a " +
-			"comment explains each rule. The namespace must exist before you apply the Role. Applying a mode again replaces its " +
-			"subjects, so name all of them in one command.\n\n--mode selects the commands to allow:\n" +
+			"comment explains each rule. The namespace must exist before you apply the Role. Each subject has its own " +
+			"binding, which you delete to revoke its access.\n\n--mode selects the commands to allow:\n" +
 			"\n    read-only     status, plan --read-only\n    plan          plan (server-side dry runs need write permissions)\n" +
 			"    apply         apply\n    drill         drill\n    destroy       destroy\n    destroy-data  destroy --delete-data\n" +
 			"    preflight     preflight\n    probe         preflight with network tests from pods\n" +
@@ -48,6 +48,8 @@ func rbacCommand(a *app) *cobra.Command {
 			"    restore-drill drill run restore (cluster-wide, like backup-verify)\n" +
 			"    restore-drill-in-namespace\n                  drill run restore --in-deployment-namespace\n" +
 			"    profile-test  profile test (cluster-wide, including all Secrets)\n" +
+			"    schedules     no command and no subject: the namespaces and cluster-scoped objects of\n" +
+			"                  spec.schedules and spec.monitor, which the mode apply may not write\n" +
 			"    restore       backup restore, recover (includes the modes apply and volumes)\n\n" +
 			"Grant the mode volumes in addition to apply or destroy-data, to retain and delete the PVs of " +
 			"removed replicas. It allows changing every PersistentVolume in the cluster, so only restore, backup-verify, profile-test " +
@@ -81,13 +83,18 @@ func (a rbacCmd) printRBACManifests(ctx context.Context, o rbacOptions) error {
 		return failure.InvalidInput(fmt.Errorf("unknown --mode %q; valid modes: %s", o.mode, rbacModeNames()))
 	}
 	subjects, err := o.parseSubjects()
-	if err != nil {
+	if mode == access.Schedules && len(subjects) > 0 {
+		return failure.InvalidInput(errors.New("--mode schedules grants nothing to a user: remove --user, --group or --service-account"))
+	} else if mode != access.Schedules && err != nil {
 		return failure.InvalidInput(err)
 	}
 	if a.wantsJSON() {
 		return failure.InvalidInput(errors.New("rbac prints only YAML: remove --output json"))
 	}
 	render := func(target access.TargetCluster) string {
+		if mode == access.Schedules {
+			return access.AdministratorManifest(target)
+		}
 		return access.ManifestForSubjects(mode, target, access.Requirements(mode, target), subjects)
 	}
 	if mode == access.Init {

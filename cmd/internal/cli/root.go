@@ -89,7 +89,7 @@ func (a *app) rootCommand() *cobra.Command {
 		certsCommand(a), historyCommand(a), rollbackCommand(a), drillCommand(a), regionCommand(a), destroyCommand(a), terraformCommand(a),
 		sqlCommand(a), volumesCommand(a), profileCommand(a),
 		backupCommand(a), recoverCommand(a), monitorCommand(a), switchoverCommand(a), logsCommand(a), supportBundleCommand(a),
-		evictionWebhookCommand(a),
+		evictionWebhookCommand(a), jobCommand(a),
 		explainCommand(a), importCommand(a), tokensCommand(a), passwordCommand(a),
 	)
 	root.CompletionOptions.DisableDefaultCmd = true // replaced by completionCommand, which has examples
@@ -147,7 +147,7 @@ func (a *app) newSession(command string) *session.Session {
 		Command: command, Version: Version, Narration: a.err, Log: a.log, Env: a.env, Now: a.now, Random: a.random,
 		Interrupts:  a.interrupts,
 		Notify:      session.NotifyConfig{Command: a.settings.GetString("notify-command"), URL: a.env(session.EnvNotifyURL)},
-		PlanOptions: a.planOptions.plannerInput(), DryRun: a.dryRun,
+		PlanOptions: a.planOptions.plannerInput(), DryRun: a.dryRun, CheckTopology: a.checkScheduledDrills,
 	}
 }
 

@@ -30,9 +30,9 @@ func tokensCommand(a *app) *cobra.Command {
 	c := &tokensCmd{app: a}
 	renew := &cobra.Command{
 		Use:   "renew",
-		Short: "Renew the tokens of the DNS servers and eviction webhooks",
-		Long: "Renew the ServiceAccount tokens with which the in-cluster DNS servers and the eviction webhooks reach the other " +
-			"clusters.\n\n" +
+		Short: "Renew the tokens of the DNS servers, eviction webhooks and schedules",
+		Long: "Renew the ServiceAccount tokens with which the in-cluster DNS servers, the eviction webhooks, the schedules and " +
+			"the monitor reach the other clusters.\n\n" +
 			"The pods renew their own tokens, but not one that expired during an outage. This command issues the tokens that are " +
 			"missing, expired or past half of their lifetime. Each token is copied directly from one API server into a Secret in " +
 			"another cluster, and is never printed or stored locally. The command restarts no pod and does not take the deployment " +
@@ -60,8 +60,8 @@ func addAllTokensFlag(cmd *cobra.Command, all *bool) {
 
 func (c tokensCmd) renewTokens(ctx context.Context, w *session.Clusters) error {
 	if len(tokens.Kinds(w.Topology)) == 0 {
-		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s has no in-cluster DNS servers and no eviction webhook, so it uses no "+
-			"tokens", w.File)), "renew the credentials in your kubeconfig with your provider's tools; `quorate dns sync` and `quorate "+
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s has no in-cluster DNS servers, eviction webhook or schedules, so it "+
+			"uses no tokens", w.File)), "renew the credentials in your kubeconfig with your provider's tools; `quorate dns sync` and `quorate "+
 			"monitor` use those")
 	}
 	if w.EndpointsErr != nil {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -15,16 +14,13 @@ import (
 	"quorate.dev/quorate/cmd/internal/session"
 	"quorate.dev/quorate/cmd/internal/webhook"
 	"quorate.dev/quorate/planner/rollout/evictions"
-	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
 
 type evictionWebhookCmd struct {
 	*app
-	cluster string
-	// The defaults of these flags are those of the pod. The sandbox sets them, to run the webhook as a local process.
-	listen, credentialsDir, profileDir string
-	scope                              kube.Scope
+	podFlags
+	listen string
 }
 
 func evictionWebhookCommand(a *app) *cobra.Command {
@@ -39,27 +35,20 @@ func evictionWebhookCommand(a *app) *cobra.Command {
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.serve(cmd.Context()) },
 	}
-	cmd.Flags().StringVar(&c.cluster, "cluster", "", "`name` of the cluster in which this pod runs")
-	cmd.Flags().StringVar(&c.scope.Namespace, "namespace", "", "the deployment's `namespace` in that cluster")
-	cmd.Flags().StringVar(&c.scope.Deployment, "deployment", "", "`name` of the deployment")
+	c.addPodFlags(cmd.Flags())
 	cmd.Flags().StringVar(&c.listen, "listen", ":10250", "`address` to listen on")
-	cmd.Flags().StringVar(&c.credentialsDir, "credentials", regions.CredentialsDir, "`directory` of the mounted Secret")
-	cmd.Flags().StringVar(&c.profileDir, "profile-dir", "/etc/quorate/profile", "`directory` of the mounted profile")
-	for _, name := range []string{"listen", "credentials", "profile-dir"} {
-		_ = cmd.Flags().MarkHidden(name)
-	}
+	_ = cmd.Flags().MarkHidden("listen")
 	return cmd
 }
 
 func (c *evictionWebhookCmd) serve(ctx context.Context) error {
-	if c.cluster == "" || c.scope.Namespace == "" || c.scope.Deployment == "" {
-		return failure.WithHint(failure.InvalidInput(errors.New("--cluster, --namespace and --deployment are required")),
-			"set spec.evictionWebhook in the topology, and run `quorate apply`")
+	if err := c.requirePodFlags("spec.evictionWebhook"); err != nil {
+		return err
 	}
 	c.session.Narration = io.Discard
 	evictor := &session.Evictor{Session: c.session, Scope: c.scope, Profile: os.DirFS(c.profileDir)}
 	options := kube.Options{Version: Version, Logger: c.log, RequestTimeout: 10 * time.Second, SkipDiagnostics: true, ExecGuard: evictor}
-	local, err := c.connectLocalCluster(options)
+	local, err := c.connectLocalCluster(c.cluster, options)
 	if err != nil {
 		return failure.WithHint(err, "set spec.evictionWebhook in the topology, and run `quorate apply`")
 	}
@@ -80,14 +69,4 @@ func (c *evictionWebhookCmd) serve(ctx context.Context) error {
 		return err
 	}
 	return nil
-}
-
-// connectLocalCluster uses the pod's ServiceAccount or, with --kubeconfig, the context that is named after the cluster.
-func (c *evictionWebhookCmd) connectLocalCluster(options kube.Options) (*kube.Cluster, error) {
-	kubeconfig := c.settings.GetString("kubeconfig")
-	if kubeconfig == "" {
-		return kube.InCluster(c.cluster, options)
-	}
-	clusters, err := kube.Open(kubeconfig, map[string]string{c.cluster: c.cluster}, options)
-	return clusters[c.cluster], err
 }

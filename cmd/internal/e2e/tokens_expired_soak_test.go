@@ -3,15 +3,8 @@
 package e2e
 
 import (
-	"bytes"
 	"context"
-	"crypto/ecdsa"
-	"crypto/rand"
-	"crypto/sha256"
-	"crypto/x509"
-	"encoding/base64"
 	"encoding/json"
-	"encoding/pem"
 	"io"
 	"net"
 	"os"
@@ -245,29 +238,8 @@ func (d *testDeployment) expireTokensIn(secret *corev1.Secret) int {
 	return len(metadata)
 }
 
-// withValidity returns the token that the sandbox's API server would have issued at another time. A TokenRequest cannot stand in, because
-// it grants at least ten minutes.
 func (d *testDeployment) withValidity(token []byte, cluster string, issued, expires time.Time) []byte {
-	d.t.Helper()
-	text, err := os.ReadFile(filepath.Join(filepath.Dir(d.sandbox.kubeconfig), "credentials", cluster, "service-accounts.key"))
-	assert.NilError(d.t, err)
-	block, _ := pem.Decode(text)
-	key, err := x509.ParseECPrivateKey(block.Bytes)
-	assert.NilError(d.t, err)
-	parts, encoding := bytes.Split(token, []byte(".")), base64.RawURLEncoding
-	payload, err := encoding.DecodeString(string(parts[1]))
-	assert.NilError(d.t, err)
-	var claims map[string]any
-	assert.NilError(d.t, json.Unmarshal(payload, &claims))
-	claims["iat"], claims["nbf"], claims["exp"] = issued.Unix(), issued.Unix(), expires.Unix()
-	payload, err = json.Marshal(claims)
-	assert.NilError(d.t, err)
-	signed := string(parts[0]) + "." + encoding.EncodeToString(payload)
-	digest := sha256.Sum256([]byte(signed))
-	r, s, err := ecdsa.Sign(rand.Reader, key, digest[:])
-	assert.NilError(d.t, err)
-	signature := append(r.FillBytes(make([]byte, 32)), s.FillBytes(make([]byte, 32))...) // ES256: RFC 7518, section 3.4
-	return []byte(signed + "." + encoding.EncodeToString(signature))
+	return subprocess.TokenWithValidity(d.t, d.sandbox.kubeconfig, token, cluster, issued, expires)
 }
 
 // apiServerRelay forwards TCP connections to an API server, so that one deployment of a shared sandbox can have an outage.

@@ -1,6 +1,7 @@
 package helperpod
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"quorate.dev/quorate/planner/database/dboutput"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // ArchiveVerification restores from a repository in a scratch namespace. Its pod is the database container without its command, its
@@ -34,12 +36,17 @@ type ArchiveOptions struct {
 	IsDrill bool
 	// InNamespace runs the pod in the deployment's namespace, under the replicas' ServiceAccount.
 	InNamespace bool
+	// Task is the schedule of a restore drill. Such a drill may create no namespace, and uses the one that the overlay has for it.
+	Task string
 }
 
 func (o ArchiveOptions) scratch(scope kube.Scope) kube.Scratch {
 	s := kube.Scratch{Name: randomName("quorate-verify-")}
 	if o.IsDrill {
 		s.Name = regions.RestoreDrillName(scope.Deployment, scope.Namespace)
+	}
+	if o.Task != "" {
+		s.Name, s.Namespace = schedules.ScratchName(scope.Deployment, o.Task), schedules.ScratchNamespace(scope.Deployment)
 	}
 	if o.InNamespace {
 		s.Namespace = scope.Namespace
@@ -48,8 +55,8 @@ func (o ArchiveOptions) scratch(scope kube.Scope) kube.Scratch {
 }
 
 // FindRestoreDrill returns what another restore drill has created in a cluster, or nil. The result supports only CleanUp.
-func FindRestoreDrill(ctx context.Context, client ScratchClient, scope kube.Scope, inNamespace bool) (*Verification, error) {
-	v := &Verification{Scratch: ArchiveOptions{true, inNamespace}.scratch(scope), client: client, scope: scope}
+func FindRestoreDrill(ctx context.Context, client ScratchClient, scope kube.Scope, o ArchiveOptions) (*Verification, error) {
+	v := &Verification{Scratch: o.scratch(scope), client: client, scope: scope}
 	if found, err := client.AdoptScratch(ctx, scope, &v.Scratch); !found {
 		return nil, err
 	}
@@ -90,12 +97,24 @@ func NewArchiveVerification(client ScratchClient, scope kube.Scope, t *regions.T
 		for _, volume := range template.set.Spec.Template.Spec.DeepCopy().Volumes {
 			if volume.Name == mount.Name && (volume.EmptyDir != nil || v.addConfigMap(volume.ConfigMap, objects) ||
 				o.InNamespace && isTokenVolume(volume) ||
-				volume.Secret != nil && volume.Secret.SecretName == t.Spec.Archive.Secret) {
+				v.addSecret(volume.Secret, t.Spec.Archive.Secret)) {
 				addMount(spec, mount, volume.VolumeSource)
 			}
 		}
 	}
 	return v, nil
+}
+
+// addSecret reports whether a volume has the repository's Secret, and then makes it use a copy if other drills share the namespace.
+func (v *ArchiveVerification) addSecret(volume *corev1.SecretVolumeSource, repository string) bool {
+	if volume == nil || volume.SecretName != repository {
+		return false
+	}
+	if v.Scratch.Namespace == schedules.ScratchNamespace(v.scope.Deployment) {
+		volume.SecretName = cmp.Or(v.Scratch.SecretCopies[repository], randomName(v.Scratch.Name+"-"))
+		v.Scratch.SecretCopies = map[string]string{repository: volume.SecretName}
+	}
+	return true
 }
 
 // isTokenVolume recognises the volume that a patch adds for workload identity, where no admission webhook does.

@@ -120,6 +120,7 @@ func deploymentMetrics(s Snapshot, check safety.SurvivalCheck) []*dto.MetricFami
 	m.addDiagnosis(s.Status)
 	m.addEndpoints(s.Status)
 	m.addDrains(s.Status)
+	m.addSchedules(s)
 	m.addLastBackup(s)
 	m.addArchive(s.Status)
 	m.addLastDrill(s)

@@ -54,6 +54,7 @@ func commands() map[string]command {
 		"sleep":           {"DURATION", 1, sleep},
 		"run":             {"TIMEOUT [NAME=VALUE...] -- COMMAND...", 3, runChild},
 		"serve":           {"[NAME=VALUE...] -- COMMAND...", 2, serveChild},
+		"upload":          {"DIRECTORY RESULT-FILE -- COMMAND...", 4, upload},
 		"certificate":     {"DIRECTORY USER", 2, writeCertificate},
 		"digest":          {"FILE", 1, printDigest},
 		"send":            {"FILE OFFSET", 2, send},

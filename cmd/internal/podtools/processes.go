@@ -63,6 +63,22 @@ func runChild(s streams, args []string) error {
 	return err
 }
 
+// upload runs a schedule's uploader, unless the directory is empty. It writes the uploader's error to a file instead of failing, so that
+// the pod's next container can record it.
+func upload(s streams, args []string) error {
+	files, err := os.ReadDir(args[0])
+	if err != nil || len(files) == 0 {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	problem := ""
+	if err := execute(ctx, s, append(os.Environ(), args[2:]...)); err != nil {
+		problem = err.Error()
+	}
+	return os.WriteFile(args[1], []byte(problem), 0o600)
+}
+
 // serveChild runs a program, and kills it when standard input delivers a byte or ends. That is not a failure.
 func serveChild(s streams, args []string) error {
 	ctx, cancel := context.WithCancel(context.Background())

@@ -57,21 +57,11 @@ func (s *Session) CreateArchiveBackup(ctx context.Context, d *Deployment) (*Arch
 	if err != nil {
 		return nil, err
 	}
-	usable, err := w.selectUsableClusters(ctx, access.Backup, observed, "")
-	if err != nil {
-		return nil, err
-	}
-	client, states, started := w.archiveClient(), planner.ReachableStates(usable), w.Now()
+	client, started := w.archiveClient(), w.Now()
 	client.Timeout = backupQueryTimeout
-	id, err := regions.RecordedDatabaseID(states)
+	primary, err := w.findPrimary(ctx, observed)
 	if err != nil {
 		return nil, err
-	}
-	reports, err := client.ArchiveReports(ctx, w.Profile, states, archive.Request{Operation: archive.Status})
-	primary := reports.Primary(id)
-	if primary == nil {
-		return nil, errors.Join(errors.New("cannot take a backup, because no single replica reports that it is the primary"),
-			cmp.Or(err, UnreachableError(observed)))
 	}
 	result := &ArchiveResult{From: primary.Replica}
 	result.Point, err = client.AwaitJob(ctx, w.Profile, dbclient.Pod{ID: primary.Replica},
@@ -80,6 +70,26 @@ func (s *Session) CreateArchiveBackup(ctx context.Context, d *Deployment) (*Arch
 		return nil, fmt.Errorf("the backup in %s did not finish: %w", primary.Replica, err)
 	}
 	return result, nil
+}
+
+// findPrimary queries the replicas of the active clusters, or only those of a Job's own.
+func (w *Clusters) findPrimary(ctx context.Context, observed []planner.Observation) (*archive.Report, error) {
+	usable, err := w.selectUsableClusters(ctx, access.Backup, observed, w.ownCluster())
+	if err != nil {
+		return nil, err
+	}
+	client, states := w.archiveClient(), planner.ReachableStates(usable)
+	client.Timeout = backupQueryTimeout
+	id, err := regions.RecordedDatabaseID(states)
+	if err != nil {
+		return nil, err
+	}
+	reports, err := client.ArchiveReports(ctx, w.Profile, states, archive.Request{Operation: archive.Status})
+	if primary := reports.Primary(id); primary != nil {
+		return primary, nil
+	}
+	return nil, errors.Join(errors.New("cannot take a backup, because no single replica reports that it is the primary"),
+		cmp.Or(err, UnreachableError(observed)))
 }
 
 // jobStallTimeout covers a checkpoint, and the wait for the log that a backup needs.

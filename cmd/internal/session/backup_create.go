@@ -84,9 +84,7 @@ func (s *Session) CreateBackup(ctx context.Context, request BackupRequest) (Back
 	if err != nil {
 		return BackupResult{}, err
 	}
-	if at := slices.IndexFunc(observed, func(o planner.Observation) bool { return o.Cluster == request.PreferCluster }); at >= 0 {
-		observed = slices.Concat(observed[at:], observed[:at])
-	} else if request.PreferCluster != "" {
+	if observed = startingWith(request.PreferCluster, observed); request.PreferCluster != "" && observed[0].Cluster != request.PreferCluster {
 		warnings.add("ignoring --prefer-cluster, because " + texts.SafeValue(request.PreferCluster) +
 			" is not a cluster of the deployment")
 	}
@@ -115,6 +113,22 @@ func (s *Session) CreateBackup(ctx context.Context, request BackupRequest) (Back
 	}
 	result.Warnings = warnings.lines
 	return result, err
+}
+
+// startingWith rotates the observations, unless they lack the cluster.
+func startingWith(cluster string, observed []planner.Observation) []planner.Observation {
+	at := max(0, slices.IndexFunc(observed, func(o planner.Observation) bool { return o.Cluster == cluster }))
+	return slices.Concat(observed[at:], observed[:at])
+}
+
+// HasOwnBackupSource reports whether a Job's cluster has the primary or, without an archive, the best member for a snapshot.
+func (w *Clusters) HasOwnBackupSource(ctx context.Context, observed []planner.Observation) bool {
+	if w.Profile.Archive != nil {
+		_, err := w.findPrimary(ctx, observed)
+		return err == nil
+	}
+	_, source, err := w.chooseBackupSource(ctx, startingWith(w.job.Cluster, observed), regions.ReplicaID{}, &warningList{out: io.Discard})
+	return err == nil && source.Replica.Cluster == w.job.Cluster
 }
 
 // SaveSnapshot saves a snapshot of one running replica to a new file, and records nothing. Its cluster need not be in the topology.
@@ -168,6 +182,9 @@ func (s *Session) observeForBackups(ctx context.Context, d *Deployment) (*Cluste
 
 // requireModePermissions refuses, before any change, if a permission of the mode is missing in one of the observed clusters.
 func (w *Clusters) requireModePermissions(ctx context.Context, mode access.Mode, observed []planner.Observation) error {
+	if w.job != nil { // it has its own role
+		return nil
+	}
 	missing := make([][]access.Requirement, len(observed))
 	var group sync.WaitGroup
 	for i, o := range observed {

@@ -25,7 +25,8 @@ func NewCertificateIssuer(w *Clusters) certissuer.Issuer {
 	return certissuer.New(certissuer.Deployment{
 		Topology: regions.WithoutRemovedClusters(w.Topology), Profile: w.Profile, Scopes: w.Scopes, Stores: keepers, Now: w.Now,
 		ReadOnly: w.PartialInput.ReadOnly, PlanInput: w.PlanInput, Exec: PodsPort{w}.Exec, CA: &w.caState,
-		Observe: func(ctx context.Context) ([]planner.Observation, error) { return w.Observe(ctx, false) },
+		OnlyCAOf: w.ownCluster(),
+		Observe:  func(ctx context.Context) ([]planner.Observation, error) { return w.Observe(ctx, false) },
 		Dial: func(ctx context.Context, id regions.ReplicaID, port int) (net.Conn, error) {
 			c, scope := w.clientAndScope(id.Cluster)
 			return c.DialPod(ctx, scope.Namespace, kube.DNSServerPod{Name: id.Pod()}, port)

@@ -43,6 +43,7 @@ type Clusters struct {
 	InterceptExec ExecInterceptor
 	EphemeralCA   *EphemeralCA
 
+	job              *Job // nil except in a pod of a schedule or the monitor
 	stragglers       *stragglerDetector
 	queryLimiter     *QueryLimiter // nil except in a monitor
 	sizePrefetches   sync.Map      // sizePrefetch by sizeQueryKey
@@ -108,7 +109,7 @@ func (s *Session) createClusterClients(d *Deployment) (*Clusters, error) {
 		contexts[c.Name] = c.Context
 		scopes[c.Name] = newClusterScope(d, c, s.PlanOptions.ReadOnly)
 	}
-	w := &Clusters{Deployment: d, Scopes: scopes, Now: s.Now, Log: s.Log, Narration: s.Narration, PartialInput: s.PlanOptions}
+	w := &Clusters{Deployment: d, Scopes: scopes, Now: s.Now, Log: s.Log, Narration: s.Narration, PartialInput: s.PlanOptions, job: s.Job}
 	w.profileGuard = w.newProfileGuard()
 	if s.Monitor != nil {
 		w.queryLimiter = s.Monitor.Limiter
@@ -132,8 +133,11 @@ func (s *Session) createClusterClients(d *Deployment) (*Clusters, error) {
 }
 
 func (s *Session) openClients(contexts map[string]string, options kube.Options) (map[string]*kube.Cluster, error) {
-	if s.connect != nil {
+	switch {
+	case s.connect != nil:
 		return s.connect(contexts, options)
+	case s.Job != nil:
+		return s.Job.connect(contexts, options)
 	}
 	return kube.Open(s.Kubeconfig, contexts, options)
 }
@@ -142,7 +146,7 @@ func (s *Session) openClients(contexts map[string]string, options kube.Options) 
 // unreachable.
 func (w *Clusters) connectRemovedCluster(c regions.Cluster, kubeconfig string, options kube.Options) error {
 	w.Scopes[c.Name] = w.newRemovedClusterScope(c)
-	opened, err := kube.Open(kubeconfig, map[string]string{c.Name: c.Context}, options)
+	opened, err := (&Session{Kubeconfig: kubeconfig, Job: w.job}).openClients(map[string]string{c.Name: c.Context}, options)
 	if w.ByName[c.Name] = opened[c.Name]; err == nil {
 		return nil
 	}
@@ -189,14 +193,18 @@ func (d *Deployment) certManagerFiles() []string {
 	return out
 }
 
-// configureDNSServerScopes adds to each scope the clusters that its in-cluster DNS server and its eviction webhook access.
+// configureDNSServerScopes adds to each scope the clusters that its in-cluster DNS server, its eviction webhook and its schedules access.
 func (w *Clusters) configureDNSServerScopes() {
-	if w.Topology.InClusterDNSServer() == nil && w.Topology.Spec.EvictionWebhook == nil {
+	hasSchedules := w.Topology.HasSchedules() || w.job != nil
+	if w.Topology.InClusterDNSServer() == nil && w.Topology.Spec.EvictionWebhook == nil && !hasSchedules {
 		return
 	}
 	var problems *multierror.Error
 	endpoints := map[string]kube.Endpoint{}
 	for _, c := range w.Topology.OrderedClusters() {
+		if endpoints[c.Name] = (kube.Endpoint{}); w.job != nil { // it issues no token, and has no kubeconfig with the addresses
+			continue
+		}
 		endpoint, err := w.ByName[c.Name].Endpoint(c.APIServer)
 		problems = multierror.Append(problems, err)
 		endpoints[c.Name] = endpoint
@@ -210,6 +218,9 @@ func (w *Clusters) configureDNSServerScopes() {
 		if w.Topology.Spec.EvictionWebhook != nil {
 			scope.Webhook = &kube.DNSServerScope{Watches: watches, Now: w.Now, Published: true}
 		}
+		if hasSchedules {
+			scope.Schedules = &kube.DNSServerScope{Watches: watches, Now: w.Now, Published: true}
+		}
 		w.Scopes[name] = scope
 	}
 	w.EndpointsErr = problems.ErrorOrNil()
@@ -218,11 +229,10 @@ func (w *Clusters) configureDNSServerScopes() {
 // EnableSecretReads makes observations read the Secrets with credentials, which is required to issue credentials or to plan that.
 func (w *Clusters) EnableSecretReads() {
 	for name, scope := range w.Scopes {
-		if scope.DNSServer != nil {
-			scope.DNSServer.Published = false
-		}
-		if scope.Webhook != nil {
-			scope.Webhook.Published = false
+		for _, holder := range []*kube.DNSServerScope{scope.DNSServer, scope.Webhook, scope.Schedules} {
+			if holder != nil {
+				holder.Published = false
+			}
 		}
 		if scope.Certificates != kube.CertificatesNone {
 			scope.Certificates = kube.CertificatesWithKeys
@@ -238,6 +248,20 @@ func EnableCertMountChecks(w *Clusters) {
 		if scope.Certificates == kube.CertificatesPublic && (!scope.CertificatesProvided || len(scope.CertificatesIssued) > 0) {
 			scope.Certificates = kube.CertificatesMounted
 			w.Scopes[name] = scope
+		}
+	}
+}
+
+// EnableRenewalReads makes a renewal Job's observations read the certificates that it may have to replace.
+func EnableRenewalReads(w *Clusters) {
+	EnableCertMountChecks(w)
+	for name, scope := range w.Scopes {
+		if scope.CertificatesProvided {
+			scope.Certificates = kube.CertificatesWithKeys
+			w.Scopes[name] = scope
+		}
+		if scope.Webhook != nil && name == w.ownCluster() {
+			scope.Webhook.Published = false
 		}
 	}
 }

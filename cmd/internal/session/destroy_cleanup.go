@@ -10,8 +10,10 @@ import (
 	"github.com/hashicorp/go-multierror"
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 const namespaceEmptyTimeout = 30 * time.Second
@@ -88,6 +90,23 @@ func (f destroyCleaner) cleanUpCluster(ctx context.Context, cluster string) (rem
 		}
 	}
 	return remaining, errors.Join(errs...)
+}
+
+// deleteScheduleNamespace keeps a namespace that has one of the user's objects, such as an uploader's Secret, and says so.
+func (w *Clusters) deleteScheduleNamespace(ctx context.Context, cluster, name string) (err error) {
+	var reason string
+	if name == schedules.ScratchNamespace(w.Topology.Metadata.Name) {
+		reason, err = w.ByName[cluster].RemoveScratchNamespace(ctx, name)
+	} else {
+		reason, err = deleteNamespaceWhenEmpty(ctx, w.ByName[cluster], name)
+	}
+	if reason != "" {
+		fmt.Fprintf(w.Narration, "note: %s: namespace %s was not deleted: %s\n", cluster, name, texts.SafeLine(reason))
+	}
+	if err != nil || reason != "" {
+		return err
+	}
+	return w.waitForDeletion(ctx, cluster, namespaceRef(name))
 }
 
 // deleteNamespaceWhenEmpty returns the reason if the namespace is not deleted.

@@ -60,8 +60,14 @@ func (s *Session) PrepareRestoreDrill(ctx context.Context, d *Deployment, o Rest
 	}
 	client, scope := w.clientAndScope(replica.Cluster)
 	drill := &RestoreDrill{Verified: Verified{Observed: observed}, w: w, options: o}
-	drill.copy, err = helperpod.NewArchiveVerification(client, scope, w.Topology, w.Profile, w.Desired[replica.Cluster], replica,
-		helperpod.ArchiveOptions{IsDrill: true, InNamespace: o.InNamespace})
+	objects, options := w.Desired[replica.Cluster], helperpod.ArchiveOptions{IsDrill: true, InNamespace: o.InNamespace}
+	if w.job != nil {
+		options.Task = w.job.Task
+		if objects, err = w.readLiveTemplate(ctx, replica); err != nil {
+			return nil, err
+		}
+	}
+	drill.copy, err = helperpod.NewArchiveVerification(client, scope, w.Topology, w.Profile, objects, replica, options)
 	if err != nil {
 		return nil, failure.InvalidInput(err)
 	}
@@ -97,10 +103,13 @@ func (s *Session) RunRestoreDrill(ctx context.Context, d *RestoreDrill, verdictE
 
 // removeEarlierRestoreDrills also ends a drill that is still running. Only a failure in this drill's own place is an error.
 func (s *Session) removeEarlierRestoreDrills(ctx context.Context, d *RestoreDrill, warnings *warningList) error {
+	if s.Job != nil { // see RemoveOwnScratch
+		return nil
+	}
 	for _, state := range planner.ReachableStates(d.Observed) {
 		client, scope := d.w.clientAndScope(state.Cluster)
 		for _, inNamespace := range []bool{false, true} {
-			earlier, err := helperpod.FindRestoreDrill(ctx, client, scope, inNamespace)
+			earlier, err := helperpod.FindRestoreDrill(ctx, client, scope, helperpod.ArchiveOptions{IsDrill: true, InNamespace: inNamespace})
 			if earlier != nil {
 				s.printProgress("removing an earlier restore drill in " + state.Cluster)
 				err = s.cleanUpVerification(ctx, d.w, state.Cluster, earlier, warnings)
@@ -113,6 +122,25 @@ func (s *Session) removeEarlierRestoreDrills(ctx context.Context, d *RestoreDril
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// RemoveOwnScratch deletes the copy that a killed Job of this restore drill has left in this cluster. Each cluster's Job does that in every
+// period, because no other may. A failure is only a warning, but then makes a drill here fail.
+func (s *Session) RemoveOwnScratch(ctx context.Context, inNamespace bool) {
+	warnings := &warningList{out: s.Narration}
+	w, err := s.OpenClusters(ctx)
+	if err != nil || w.ByName[s.Job.Cluster] == nil {
+		return // the election reports it
+	}
+	client, scope := w.clientAndScope(s.Job.Cluster)
+	earlier, err := helperpod.FindRestoreDrill(ctx, client, scope,
+		helperpod.ArchiveOptions{IsDrill: true, InNamespace: inNamespace, Task: s.Job.Task})
+	if earlier != nil {
+		err = s.cleanUpVerification(ctx, w, s.Job.Cluster, earlier, warnings)
+	}
+	if err != nil {
+		warnings.add(fmt.Sprintf("a copy of the data from an earlier restore drill may remain: %v", err))
+	}
 }
 
 func (s *Session) restoreAndCheck(ctx context.Context, d *RestoreDrill) error {

@@ -41,7 +41,7 @@ func (w *Clusters) CheckEndpoints(ctx context.Context, observed []planner.Observ
 	out := map[string]endpoints.Health{}
 	for _, state := range planner.ReachableStates(observed) {
 		var query func(pod string) (string, error)
-		if queriesProxies {
+		if queriesProxies && (w.job == nil || w.job.Cluster == state.Cluster) { // a token for another cluster may not
 			query = func(pod string) (string, error) { return proxiesPort{w}.Report(ctx, state.Cluster, pod) }
 		}
 		if state.Proxies == nil || regions.IsClusterBeingRemoved(w.Topology, state.Cluster) {

@@ -3,13 +3,15 @@ package session
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"golang.org/x/sync/errgroup"
+
 	"quorate.dev/quorate/cmd/internal/dnsservers"
+	"quorate.dev/quorate/cmd/internal/tokens"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
@@ -17,7 +19,6 @@ import (
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
 	"quorate.dev/quorate/regions/kube"
-	"quorate.dev/quorate/regions/load"
 )
 
 type webhookPort struct{ w *Clusters }
@@ -27,12 +28,23 @@ func (p webhookPort) IssueWebhookCredentials(ctx context.Context, cluster string
 	c, scope := p.w.clientAndScope(cluster)
 	var grants []kube.TokenGrant
 	for _, peer := range peers {
-		grant, failed := p.w.ByName[peer].IssueWebhookToken(ctx, p.w.Scopes[peer], cluster, scope.Webhook.Watches[peer])
+		grant, failed := p.w.ByName[peer].IssuePeerToken(ctx, p.w.Scopes[peer], "", cluster, scope.Webhook.Watches[peer])
 		if err = errors.Join(err, failed); failed == nil {
 			grants = append(grants, grant)
 		}
 	}
 	return errors.Join(err, c.StoreWebhookCredentials(ctx, scope, grants))
+}
+
+func (p webhookPort) IssueScheduleTokens(ctx context.Context, cluster string, tasks, peers []string) error {
+	var group errgroup.Group
+	for _, task := range tasks {
+		group.Go(func() error {
+			_, err := p.w.issuePeerTokens(ctx, tokens.OfTask(task), cluster, peers)
+			return err
+		})
+	}
+	return group.Wait()
 }
 
 // Evictor connects the judge of one cluster's evictions with the clusters. It must be the [kube.ExecGuard] of its clients.
@@ -107,16 +119,18 @@ func (e *Evictor) attemptPorts(ctx context.Context, w *Clusters, observed []plan
 }
 
 func (e *Evictor) openClusters(text string) (*Clusters, error) {
-	t, problems := load.ParseWithProfile([]byte(text), "topology", func(string) (fs.FS, error) { return e.Profile, nil })
-	if errs := problems.Errors(); len(errs) > 0 {
-		return nil, fmt.Errorf("the webhook cannot read the recorded topology, so spec.evictionWebhook.image may be too old: %s", errs[0])
+	t, err := parseRecorded(text, e.Profile, "spec.evictionWebhook.image")
+	if err != nil {
+		return nil, err
 	}
 	profile, err := kustomize.ProfileOf(t)
 	if err != nil {
 		return nil, err
 	}
 	s := *e.Session
-	s.connect = e.connect
+	s.connect = func(contexts map[string]string, options kube.Options) (map[string]*kube.Cluster, error) {
+		return connectFromPod(e.Local, e.Peers, contexts, options)
+	}
 	w, err := s.createClusterClients(&Deployment{Topology: t, Profile: profile})
 	if err != nil {
 		return nil, err
@@ -129,21 +143,4 @@ func (e *Evictor) openClusters(text string) (*Clusters, error) {
 		w.Scopes[name] = scope
 	}
 	return w, nil
-}
-
-// connect treats a cluster without a token as unreachable.
-func (e *Evictor) connect(contexts map[string]string, options kube.Options) (_ map[string]*kube.Cluster, err error) {
-	clusters := map[string]*kube.Cluster{}
-	for name := range contexts {
-		if clusters[name] = e.Local; name == e.Local.Name() {
-			continue
-		}
-		e.Peers.Include(name)
-		if clusters[name], _, err = e.Peers.Cluster(name); err != nil {
-			if clusters[name], err = kube.NewUnreachableCluster(name, err, options); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return clusters, nil
 }

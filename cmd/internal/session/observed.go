@@ -25,6 +25,13 @@ func (s *Session) LoadAndObserve(ctx context.Context, compare bool, options ...f
 	if err != nil {
 		return nil, nil, err
 	}
+	if parsed.isRecorded {
+		d, err := recordedDeployment(parsed)
+		if err != nil {
+			return nil, nil, err
+		}
+		return s.ConnectAndObserve(ctx, d, compare, options...)
+	}
 	d, err := s.renderOverlays(parsed)
 	if err != nil {
 		return nil, nil, err
@@ -125,7 +132,7 @@ func (w *Clusters) observeAsRendered(ctx context.Context, compare bool) ([]plann
 		w.sizePrefetches.Clear()
 	}
 	out, err := w.observeAllClusters(ctx, compare)
-	if err != nil || !compare {
+	if w.useLiveOverlays(planner.ReachableStates(out)); err != nil || !compare {
 		return out, err
 	}
 	if in := w.PartialInput; in.ChangesTombstones() || len(in.ListedTombstones()) > 0 {

@@ -124,6 +124,7 @@ func (w *Clusters) copyForReplanning() *Clusters {
 		Scopes: maps.Clone(w.Scopes), Now: w.Now, Log: w.Log, Narration: io.Discard, PartialInput: w.PartialInput,
 		InterceptExec: w.InterceptExec, EphemeralCA: w.EphemeralCA, profileGuard: w.profileGuard, removedClusters: w.removedClusters,
 		tombstones: w.tombstones, comparesOverlays: w.comparesOverlays, wasUnreachable: map[string]bool{}, hasFixedValues: true,
+		job: w.job,
 	}
 	out.caState.Next, out.removedClusters.connectErrors = w.caState.Next, maps.Clone(w.removedClusters.connectErrors)
 	out.removedClusters.connect = func(l regions.RemovedCluster) error {

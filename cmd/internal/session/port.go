@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // toEngineError translates a failed precondition and a denied request into the engine's errors.
@@ -86,6 +87,9 @@ func (p objectsPort) Apply(ctx context.Context, cluster string, object map[strin
 
 func (p objectsPort) Delete(ctx context.Context, cluster string, ref regions.ObjectRef) error {
 	c, _ := p.w.clientAndScope(cluster)
+	if schedules.IsNamespace(p.w.Topology.Metadata.Name, ref) {
+		return toEngineError(p.w.deleteScheduleNamespace(ctx, cluster, ref.Name))
+	}
 	return toEngineError(c.DeleteForDeployment(ctx, ref, p.w.Topology.Metadata.Name))
 }
 

@@ -13,11 +13,13 @@ import (
 	"github.com/hashicorp/go-multierror"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // PermissionContext returns the offline facts that determine which permissions are needed in a cluster.
@@ -38,6 +40,7 @@ func (d *Deployment) PermissionContext(c regions.Cluster) access.TargetCluster {
 			len(d.Topology.RFC2136Publishers()) > 0,
 		ListsMembers: d.Topology.HasDynamicMembership(), IsBeingRemoved: c.IsBeingRemoved, Proxies: d.Topology.Spec.Endpoints != nil,
 		Webhook:         d.Topology.Spec.EvictionWebhook != nil,
+		Tasks:           lists.Map(schedules.Tasks(d.Topology), func(k schedules.Task) string { return k.Name }),
 		GeneratesSecret: len(d.Profile.GeneratedSecrets) > 0, ChecksImage: d.Profile.Upgrade.ImageCheck != nil,
 		ArchiveSecret: cmp.Or(d.Topology.Spec.Archive, &regions.Archive{}).Secret,
 		ImportSecret:  d.importSecret(), ConnectionSecrets: d.Topology.ConnectionSecretNames(), PasswordSecrets: d.passwordSecrets(),
@@ -71,7 +74,7 @@ func withObservedState(target access.TargetCluster, o planner.Observation) acces
 // missingPermissions checks in parallel that the user has the permissions that a plan needs, and lists all missing ones in one error. It
 // ignores unreachable clusters, which the observation reports.
 func (w *Clusters) missingPermissions(ctx context.Context, plan *planner.Plan, observed []planner.Observation) error {
-	modes := []access.Mode{access.Mode(plan.RBACMode()), access.Volumes, access.Resize}
+	modes := []access.Mode{access.Mode(plan.RBACMode()), access.Volumes, access.Resize, access.Schedules}
 	topology, observed := w.withClustersToCleanUp(plan, observed)
 	missing := make([]map[access.Mode][]access.Requirement, len(observed))
 	var group sync.WaitGroup
@@ -88,6 +91,7 @@ func (w *Clusters) missingPermissions(ctx context.Context, plan *planner.Plan, o
 			if plan.ResizesVolumesIn(o.Cluster) {
 				needs[2] = access.Requirements(access.Resize, target)
 			}
+			needs = append(needs, access.AdministratorRequirements(target, plan.WrittenObjects(o.Cluster)))
 			var denied []regions.Permission
 			pacer.run(func() { denied = w.queryMissingPermissions(ctx, o, slices.Concat(needs...)) })
 			missing[i] = map[access.Mode][]access.Requirement{}
@@ -144,6 +148,11 @@ func (w *Clusters) missingPermissionsError(cluster string, mode access.Mode, nee
 		fmt.Fprintf(&text, "\n  %s %s", strings.Join(slices.Sorted(slices.Values(verbs[object])), ","), object)
 	}
 	file := w.File
+	if mode == access.Schedules {
+		return fmt.Errorf("cluster %s: the schedules need cluster-scoped objects that the user of this kubeconfig context may not write:%s\n"+
+			"  a cluster administrator installs them with: quorate rbac --mode %s --cluster %s -f %s | kubectl apply -f -", cluster,
+			text.String(), mode, cluster, file)
+	}
 	if regions.IsClusterBeingRemoved(w.Topology, cluster) || slices.Contains(w.PartialInput.CleanUp, cluster) {
 		file = "PREVIOUS (a topology file that still includes the cluster)"
 		if mode == access.Apply {
@@ -158,7 +167,7 @@ func (w *Clusters) missingPermissionsError(cluster string, mode access.Mode, nee
 
 // RequirePermissions refuses a plan, before any change, if permissions are missing.
 func (s *Session) RequirePermissions(ctx context.Context, w *Clusters, observed []planner.Observation, plan *planner.Plan) error {
-	if plan.Empty() && len(plan.UnreachableOrTerminating()) == 0 {
+	if w.job != nil || plan.Empty() && len(plan.UnreachableOrTerminating()) == 0 { // a Job has its own role
 		return nil
 	}
 	if err := w.missingPermissions(ctx, plan, observed); err != nil {

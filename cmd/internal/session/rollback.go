@@ -63,6 +63,9 @@ func (s *Session) buildPreviousDeployment(current *Clusters, target regions.Roll
 			}
 		}
 	}
+	if err := keepSchedules(parsed.Topology, current.Topology); err != nil {
+		return nil, err
+	}
 	d, err := s.BuildDeployment(parsed)
 	if err == nil && referencesLocalFiles(parsed.Topology) && planner.RollbackDigest(d.Topology,
 		d.Desired) != target.To.StatefulSetsDigest &&
@@ -85,6 +88,19 @@ func (s *Session) buildPreviousDeployment(current *Clusters, target regions.Roll
 		d.contextOverrides[c.Name] = c.Context
 	}
 	return d, nil
+}
+
+// keepSchedules gives a recorded topology, which has none, the current schedules and monitor with their current image.
+func keepSchedules(previous, current *regions.Topology) error {
+	if !current.HasSchedules() {
+		return nil
+	}
+	previous.Spec.Schedules, previous.Spec.Monitor, previous.Spec.HelperImage = current.Spec.Schedules, current.Spec.Monitor, current.HelperImage()
+	if s := current.Spec.Schedules; s != nil && s.Backup != nil && current.Spec.Archive != nil && previous.Spec.Archive == nil {
+		return failure.WithHint(failure.UnsafePlan(errors.New("refused: the rollback would remove spec.archive, and with it the backups")),
+			"restore the other values in the topology file, and run `quorate apply`")
+	}
+	return nil
 }
 
 // describeReplicaChanges returns the previous replica counts that differ from the current ones, in the syntax of `quorate scale`.

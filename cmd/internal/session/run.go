@@ -47,7 +47,10 @@ func (s *Session) RunPlan(
 		return err
 	}
 	defer func() { err = errors.Join(err, closeDNS()) }()
-	publishNote, stopPublishing, err := s.startDNSPublishing(ctx, w, observed, plan)
+	publishNote, stopPublishing := "", func() error { return nil }
+	if s.Job == nil { // which has no TSIG key
+		publishNote, stopPublishing, err = s.startDNSPublishing(ctx, w, observed, plan)
+	}
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety/ownership"
+	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 )
 
@@ -41,6 +42,10 @@ type Session struct {
 	DryRun bool
 	// Monitor is set only by `quorate monitor`.
 	Monitor *MonitorAccess
+	// Job is set only in a pod of a schedule or the monitor.
+	Job *Job
+	// CheckTopology, if set, finds further errors in a valid topology file.
+	CheckTopology func(*regions.Topology) regions.Problems
 	// Owner is set only if the command acts for a Terraform state.
 	Owner *ownership.Claim
 	// PlanOptions is the part of a plan's input that comes from the command line.

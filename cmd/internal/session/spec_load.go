@@ -58,11 +58,13 @@ type TopologyFile struct {
 	Problems regions.Problems
 
 	editRendering func(kustomize.Rendering) // set only by BuildScratchDeployment
+	// isRecorded is set if a Job has read the topology from the clusters, and isAgreed if a majority of them has it.
+	isRecorded, isAgreed bool
 }
 
 // recordedText returns the topology as a run records it.
 func (d TopologyFile) recordedText() (string, error) {
-	text, err := load.StripComments(d.Data)
+	text, err := load.RecordedText(d.Data)
 	if err == nil {
 		text, _, err = regions.RedactSecrets(text)
 	}
@@ -71,12 +73,23 @@ func (d TopologyFile) recordedText() (string, error) {
 
 // ReadTopology reads and validates the topology file. On failure, the result holds whatever could be read.
 func (s *Session) ReadTopology(ctx context.Context) (TopologyFile, error) {
+	if s.Job != nil {
+		return s.readRecordedTopology(ctx)
+	}
 	file := s.File
 	data, err := ReadFile(ctx, file, s.AlsoRead...)
 	if err != nil {
 		return TopologyFile{File: file}, err
 	}
-	return ParseTopology(data, file, s.AlsoRead...)
+	parsed, err := ParseTopology(data, file, s.AlsoRead...)
+	if err != nil || s.CheckTopology == nil {
+		return parsed, err
+	}
+	if problems := parsed.withLineNumbers(s.CheckTopology(parsed.Topology)); len(problems) > 0 {
+		parsed.Problems = append(parsed.Problems, problems...)
+		return parsed, InvalidTopologyError{file, parsed.Problems}
+	}
+	return parsed, nil
 }
 
 // ProfileOpener opens the profile directory of a topology file, if it is in the git work tree or in one of allowedDirs.
@@ -134,6 +147,9 @@ func (s *Session) LoadOverlay(ctx context.Context, cluster string) (*Deployment,
 
 // BuildDeployment builds every cluster's objects from a valid topology.
 func (s *Session) BuildDeployment(parsed TopologyFile) (*Deployment, error) {
+	if parsed.isRecorded {
+		return recordedDeployment(parsed)
+	}
 	d, err := s.renderOverlays(parsed)
 	if err != nil {
 		return nil, err
@@ -315,7 +331,7 @@ func (d *Deployment) OfflinePlanInputWith(options planner.Input) planner.Input {
 	if at := slices.IndexFunc(d.findings, func(p regions.Problem) bool { return p.Code == load.CodePatchIndexShifted }); at >= 0 {
 		options.ShiftedPatch = d.findings[at].Path
 	}
-	if d.Topology.Spec.EvictionWebhook != nil {
+	if d.Topology.Spec.EvictionWebhook != nil || d.Topology.HasSchedules() {
 		if text, err := d.topologyFile.recordedText(); err == nil { // otherwise the run fails
 			options.TopologyID = regions.TopologyID(text)
 		}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -41,24 +42,22 @@ func (w *Clusters) RenewTokens(ctx context.Context, kind tokens.Kind, list []tok
 
 // issueTokens returns the tokens that it has stored in the cluster, even if others have failed.
 func (w *Clusters) issueTokens(ctx context.Context, kind tokens.Kind, cluster string, targets []string) ([]kube.TokenGrant, error) {
-	switch kind {
-	case tokens.DNSServer:
+	if kind == tokens.DNSServer {
 		return w.issueDNSTokens(ctx, cluster, targets)
-	case tokens.EvictionWebhook:
-		return w.issueWebhookTokens(ctx, cluster, targets)
 	}
-	return nil, fmt.Errorf("internal error: quorate cannot issue tokens of kind %s. Report this bug in quorate", kind)
+	return w.issuePeerTokens(ctx, kind, cluster, targets)
 }
 
-// issueWebhookTokens leaves the certificate alone. That takes two writes, so only the holder of the deployment lock may replace it.
-func (w *Clusters) issueWebhookTokens(ctx context.Context, cluster string, targets []string) ([]kube.TokenGrant, error) {
+// issuePeerTokens leaves a webhook's certificate alone. That takes two writes, so only the holder of the deployment lock may replace it.
+func (w *Clusters) issuePeerTokens(ctx context.Context, kind tokens.Kind, cluster string, targets []string) ([]kube.TokenGrant, error) {
 	c, scope := w.clientAndScope(cluster)
 	var grants []kube.TokenGrant
 	var problems *multierror.Error
 	for _, target := range targets {
-		grant, err := w.ByName[target].IssueWebhookToken(ctx, w.Scopes[target], cluster, scope.Webhook.Watches[target])
+		endpoint := cmp.Or(scope.Webhook, scope.Schedules).Watches[target]
+		grant, err := w.ByName[target].IssuePeerToken(ctx, w.Scopes[target], kind.Task(), cluster, endpoint)
 		if err != nil {
-			problems = multierror.Append(problems, fmt.Errorf("cannot issue a token for the eviction webhook in %s to reach cluster %s: %w",
+			problems = multierror.Append(problems, fmt.Errorf("cannot issue a token for the %s in %s to reach cluster %s: %w", kind.Name(),
 				cluster, target, err))
 			continue
 		}
@@ -67,8 +66,8 @@ func (w *Clusters) issueWebhookTokens(ctx context.Context, cluster string, targe
 	if len(grants) == 0 {
 		return nil, problems.ErrorOrNil()
 	}
-	if err := c.StoreWebhookTokens(ctx, scope, grants); err != nil {
-		return nil, multierror.Append(problems, fmt.Errorf("cannot store the tokens of the eviction webhook in %s: %w", cluster, err))
+	if err := c.StorePeerTokens(ctx, scope, kind.Task(), grants); err != nil {
+		return nil, multierror.Append(problems, fmt.Errorf("cannot store the tokens of the %s in %s: %w", kind.Name(), cluster, err))
 	}
 	return grants, problems.ErrorOrNil()
 }

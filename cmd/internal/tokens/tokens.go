@@ -3,10 +3,12 @@ package tokens
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // Kind is the component that holds a token.
@@ -56,7 +58,27 @@ func (k Kind) component() component {
 }
 
 // Name returns the component's name for messages.
-func (k Kind) Name() string { return k.component().name }
+func (k Kind) Name() string {
+	switch task := k.Task(); task {
+	case "":
+		return k.component().name
+	case schedules.Monitor:
+		return task
+	default:
+		return task + " schedule"
+	}
+}
+
+const taskPrefix = "schedule/"
+
+// OfTask returns the kind of a schedule's or the monitor's tokens.
+func OfTask(name string) Kind { return Kind(taskPrefix + name) }
+
+// Task returns "" for the kinds of the DNS server and the webhook.
+func (k Kind) Task() string {
+	_, task, _ := strings.Cut(string(k), taskPrefix)
+	return task
+}
 
 // Kinds returns the kinds of token that a topology uses.
 func Kinds(t *regions.Topology) (out []Kind) {
@@ -64,6 +86,9 @@ func Kinds(t *regions.Topology) (out []Kind) {
 		if c.isEnabled(t) {
 			out = append(out, c.kind)
 		}
+	}
+	for _, task := range schedules.Tasks(t) {
+		out = append(out, OfTask(task.Name))
 	}
 	return out
 }
@@ -97,10 +122,42 @@ func (t Token) IsExpired(now time.Time) bool { return !t.Expires.IsZero() && !t.
 // List returns every token that the topology needs, in rollout order. states are those of the reachable clusters. If all is set, every
 // token that can be issued is due.
 func List(t *regions.Topology, states []regions.ClusterState, all bool) (out []Token) {
-	for _, kind := range Kinds(t) {
-		out = append(out, kind.component().listTokens(t, states, all)...)
+	for _, c := range components() {
+		if c.isEnabled(t) {
+			out = append(out, c.listTokens(t, states, all)...)
+		}
+	}
+	for _, task := range schedules.Names(t, states) {
+		for _, from := range t.OrderedClusters() {
+			for _, to := range otherClusters(t, from.Name) {
+				out = append(out, taskToken(task, from.Name, to.Name, states, all))
+			}
+		}
 	}
 	return out
+}
+
+func taskToken(task, from, to string, states []regions.ClusterState, all bool) Token {
+	stateOf := func(cluster string) regions.ClusterState {
+		if at := slices.IndexFunc(states, func(s regions.ClusterState) bool { return s.Cluster == cluster }); at >= 0 {
+			return states[at]
+		}
+		return regions.ClusterState{Cluster: cluster}
+	}
+	holder, issuer := stateOf(from), stateOf(to)
+	credential := schedules.TokenFor(task, holder, issuer)
+	token := Token{Kind: OfTask(task), Cluster: from, Target: to, Action: Kept, Expires: credential.Expires.UTC()}
+	switch {
+	case holder.Schedules == nil || issuer.Schedules == nil:
+		token.Action = Unreachable
+	case holder.Schedules.Forbidden || issuer.Schedules.Forbidden:
+		token.Action = Forbidden
+	case holder.Schedules.Task(task) == nil || issuer.Schedules.Accounts[schedules.PeerAccount(task, from)] == "":
+		token.Action = NotInstalled
+	case all, credential.Due != "":
+		token.Action = Due
+	}
+	return token
 }
 
 func (c component) listTokens(t *regions.Topology, states []regions.ClusterState, all bool) (out []Token) {

@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // Status is the current state of a deployment, with its clusters in rollout order.
@@ -80,6 +81,8 @@ type Status struct {
 	// Archive is omitted without spec.archive. SingleCopy is omitted unless a recovered database has had no standby yet.
 	Archive    *ArchiveStatus     `json:"archive,omitempty"`
 	SingleCopy archive.SingleCopy `json:"single_copy,omitempty"`
+	// Schedules has the schedules and the monitor. It is omitted if there are none, or the database is not installed.
+	Schedules []schedules.Health `json:"schedules,omitempty"`
 	// Certificates describes the certificate that expires first, if any.
 	Certificates *CertificateStatus `json:"certificates,omitempty"`
 	Zone         string             `json:"zone"`
@@ -245,6 +248,9 @@ func NewStatus(t *regions.Topology, observed []planner.Observation, now time.Tim
 	quorumSection{s}.assess(nil)
 	s.SharedNames, s.Replacements = planner.FindNameCollisions(t, s.states), membersSection{s}.findReplacements()
 	s.Upgrade, s.Certificates, s.Pause = newUpgradeStatus(t, s.states), newCertificateStatus(t, s.states), regions.ActivePause(s.states)
+	if slices.ContainsFunc(s.states, func(state regions.ClusterState) bool { return len(state.StatefulSets) > 0 }) {
+		s.Schedules = schedules.HealthOf(t, s.states, now)
+	}
 	if s.Restore = newRestoreStatus(s.states); s.isRestoreBlockingRuns() {
 		s.Replacements = nil // the restore has taken the volumes off their PVC names
 	}

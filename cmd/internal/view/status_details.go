@@ -138,7 +138,7 @@ func (p statusPage) deploymentDetails() []string {
 		}
 	}
 	for _, warning := range slices.Concat(p.describeWarnings(), p.describeExpiredTokens(), p.describeEndpointProblems(),
-		p.describeWebhookProblems(), p.describeWaitingDrains()) {
+		p.describeWebhookProblems(), p.describeWaitingDrains(), p.describeScheduleProblems()) {
 		out = append(out, p.paintUnlessInSummary(ansiYellow, p.Suggestions.Complete(warning)))
 	}
 	if p.Upgrade != nil && p.State != condition.UpgradeUnfinalized {
@@ -154,7 +154,7 @@ func (p statusPage) deploymentDetails() []string {
 	if p.State != condition.CertificateProblem {
 		out = append(out, p.Certificates.warningText(p.Time))
 	}
-	return append(out, membersSection{p.Status}.describeRetainedPVCCount(), p.describeDNSCheck())
+	return append(append(out, p.describeSkippedJobs()...), membersSection{p.Status}.describeRetainedPVCCount(), p.describeDNSCheck())
 }
 
 func (u UpgradeStatus) describeRollbackWindow() string {

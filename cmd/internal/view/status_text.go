@@ -71,7 +71,7 @@ func (p statusPage) overviewRows() [][]string {
 		{"Archiving:", p.Archive.describeArchiving()},
 		{"Last restore:", p.Restore.describeFinished(p.Time)},
 	}
-	return slices.DeleteFunc(rows, func(row []string) bool { return row[1] == "" })
+	return slices.DeleteFunc(append(rows, p.scheduleRows()...), func(row []string) bool { return row[1] == "" })
 }
 
 func (p statusPage) describeDatabaseID() string {

@@ -83,7 +83,7 @@ func (s *Status) firstOtherProblem(f condition.Facts) string {
 		return "the survival goal cannot be verified, because " + missing + "; re-run `quorate status` with a longer --timeout"
 	}
 	if text := cmp.Or(slices.Concat(s.describeExpiredTokens(), []string{s.describeDNSMismatches()}, s.describeEndpointProblems(),
-		s.describeWebhookProblems())...); text != "" {
+		s.describeWebhookProblems(), s.describeScheduleProblems())...); text != "" {
 		return text
 	}
 	if f.CanRollBack {

@@ -245,6 +245,30 @@ groups:
 
   - name: quorate-operations
     rules:
+      - alert: QuorateScheduleFailing
+        expr: max by (quorate_deployment, schedule) (quorate_schedule_state{state="failing"}) == 1
+        for: 15m
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: The latest Job of schedule {{ $labels.schedule }} of {{ $labels.quorate_deployment }} has failed.
+          runbook_url: https://git.example.com/quorate/docs/runbooks/schedules.md#a-job-fails
+
+      - alert: QuorateScheduleStopped
+        expr: max by (quorate_deployment, schedule) (quorate_schedule_state{state=~"stopped|suspended"}) == 1
+        for: 15m
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: Schedule {{ $labels.schedule }} of {{ $labels.quorate_deployment }} does not run.
+          runbook_url: https://git.example.com/quorate/docs/runbooks/schedules.md#a-schedule-has-stopped
+
+      - alert: QuorateScheduleTokensExpireSoon
+        expr: min by (quorate_deployment, quorate_cluster, target_cluster) (quorate_schedule_token_expiry_timestamp_seconds) - time() < 6 * 3600
+        for: 15m
+        labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
+        annotations:
+          summary: The schedules in {{ $labels.quorate_cluster }} are not renewing their tokens for {{ $labels.target_cluster }}.
+          runbook_url: https://git.example.com/quorate/docs/runbooks/schedules.md#tokens-expire
+
       - alert: QuorateBackupTooOld
         expr: time() - max by (quorate_deployment) (quorate_last_backup_timestamp_seconds) > 26 * 3600
         for: 15m

@@ -101,79 +101,79 @@ func (d *etcdDeployment) kubeconfigWithRole(modes ...string) string {
 	return d.writeScratchFile(string(text))
 }
 
-// The CronJobs run the guide's uploader, with the RBAC mode backup and under the restricted Pod Security Standard.
+// An operator with only the printed roles installs the schedules. Their Jobs then run without any kubeconfig.
 func TestScheduledBackups(t *testing.T) {
-	const namespace, name = "quorate-backup", "quorate-backup-vault"
-	d := newEtcdDeployment(t, "vault")
-	d.writeTopology(func(s *topologySettings) { s.Secure = true })
-	d.mustApply()
-	store, kubeconfig := d.startObjectStore(func(string) []string { return nil }), d.kubeconfigWithRole("backup")
-	d.sandbox.mustRunSandboxCLI(t, "load-image", "--rootfs", store.rcloneRootFS(), "quorate.test/rclone:1.73", "/rclone")
-	example, err := os.ReadFile("../../../../docs/examples/backup/rclone.yaml")
-	assert.NilError(t, err)
-	manifests := d.writeScratchFile(d.expectExit(0, "backup", "schedule", "--cron", "* * * * *", "--uploader",
-		d.writeScratchFile(strings.Replace(string(example), "rclone/rclone", "quorate.test/rclone", 1))).Stdout)
-	kubectl := func(cluster string, args ...string) string {
-		return d.mustKubectl(cluster, append([]string{"-n", namespace}, args...)...)
-	}
-	scheduled := []string{"eu1", "us1"}
-	for _, cluster := range scheduled {
-		kubectl(cluster, "apply", "-f", manifests, "-l", "quorate.dev/backup-cluster="+cluster)
-		kubectl(cluster, "label", "namespace", namespace, "pod-security.kubernetes.io/enforce=restricted")
-		kubectl(cluster, "create", "secret", "generic", name, "--from-file=config="+kubeconfig)
-		kubectl(cluster, "create", "secret", "generic", "backup-store", "--from-env-file="+
-			d.writeScratchFile(strings.Join(store.env, "\n")+"-wrong"))
-	}
-	t.Cleanup(func() { d.deleteNamespace(namespace) })
-	jobLogs := func(cluster string) string {
-		r := d.sandbox.kubectl(t, cluster, "-n", namespace, "logs", "-l", "job-name", "--all-containers", "--ignore-errors", "--prefix")
-		return "logs:\n" + r.Stdout + r.Stderr
-	}
-	waitFor := func(what, cluster string, holds func() bool) {
-		eventually(t, what, func() string {
-			if holds() {
-				return ""
-			}
-			return kubectl(cluster, "get", "pods") + jobLogs(cluster)
+	admin := newEtcdDeployment(t, "vault")
+	store := admin.startObjectStore(func(string) []string { return nil })
+	admin.loadUploaderImage(store)
+	const backup = "backup: {cron: '* * * * *', uploader: {image: 'quorate.test/rclone:1.73', secret: store, command: [/rclone, copyto, " +
+		"--immutable, --s3-no-check-bucket, $(QUORATE_BACKUP_FILE), 'store:backups/$(QUORATE_BACKUP_NAME)']}}"
+	const drill = "drills: [{drill: region-loss, lose: ap-south, duration: 10s, observe: 2s, max-recovery-time: 3m, cron: '" + never + "'}]"
+	declare := func(schedules ...string) {
+		admin.writeTopology(func(s *topologySettings) {
+			s.Secure, s.PodSecurity, s.ExtraSpec = true, "restricted", "schedules: {"+strings.Join(schedules, ", ")+"}"
 		})
 	}
-	for _, cluster := range scheduled {
-		waitFor("an upload has failed", cluster, func() bool {
-			return strings.Contains(kubectl(cluster, "get", "pods", "--field-selector", "status.phase=Failed", "-o",
-				"jsonpath={.items[*].status.initContainerStatuses[1].state.terminated.reason}"), "Error")
-		})
+	declare(backup, drill)
+	d := scheduled{admin}
+	t.Cleanup(d.removeSchedules)
+	for _, cluster := range clusterNames {
+		d.mustKubectl(cluster, "apply", "-f", d.writeScratchFile(d.expectExit(0, "rbac", "--mode", "schedules", "--cluster", cluster).Stdout))
+		d.inJobs(cluster, "create", "secret", "generic", "store", "--from-env-file="+d.writeScratchFile(strings.Join(store.env, "\n")+"-wrong"))
 	}
+	admin.restrictNamespaces("apply", "destroy-data")
+	operator := admin.withRoles("apply")
+	operator.mustApply()
+	operator.expectEmptyPlan()
+
+	d.waitForSchedule("backup", "an upload has failed", func(h scheduleHealth) bool { return h.State == "failing" })
 	assert.Assert(t, d.readStatus().LastBackup == nil)
 	assert.Equal(t, len(store.objects()), 0)
+	for _, cluster := range clusterNames {
+		d.inJobs(cluster, "patch", "secret", "store", "-p", `{"stringData":{"RCLONE_CONFIG_STORE_SECRET_ACCESS_KEY":"test-key"}}`)
+	}
+	d.waitForSuccess(time.Now(), "backup")
+	assert.Assert(t, d.readStatus().LastBackup != nil)
 
-	for _, cluster := range scheduled {
-		kubectl(cluster, "patch", "secret", "backup-store", "-p", `{"stringData":{"RCLONE_CONFIG_STORE_SECRET_ACCESS_KEY":"test-key"}}`)
-	}
-	uploadsOf := func(cluster string) []string {
-		return lists.Filter(store.objects(), func(object string) bool { return strings.HasSuffix(object, "-"+cluster+".db") })
-	}
-	for _, cluster := range scheduled {
-		waitFor("an upload has succeeded", cluster, func() bool { return len(uploadsOf(cluster)) > 0 })
-	}
+	d.setSuspended("backup", true)
+	d.expectOnlyAllowedAccess("backup")
+	assert.Equal(t, d.runNow("us1", "drill-region-loss"), "0")
+	d.setSuspended("backup", false)
 
-	kubectl("eu1", "delete", "cronjob", name, "--cascade=foreground") // so that it does not run during the restore
 	d.stopClusters("eu1")
 	d.mustEtcdctl("us1", "put", "written", "during the outage")
-	data, before, since := d.readData("us1"), d.readEndpoint("us1"), time.Now()
-	waitFor("a later backup counts", "us1", func() bool {
-		backup := d.readStatus().LastBackup
-		return backup != nil && backup.QualifyingTime.After(since)
+	data, since := d.readData("us1"), time.Now()
+	eventuallyWithin(t, jobTimeout, "a later backup counts", func() string {
+		if backup := d.readStatus().LastBackup; backup == nil || !backup.QualifyingTime.After(since) {
+			return d.jobLogs("us1", "ap1")
+		}
+		return ""
 	})
-	finished := strings.Fields(kubectl("us1", "get", "pods", "-o",
-		"jsonpath={.items[*].status.initContainerStatuses[0].state.terminated.finishedAt}"))
-	kubectl("us1", "delete", "cronjob", name, "--cascade=foreground")
-	assert.Assert(t, d.readStatus().LastBackup.QualifyingTime.Format(time.RFC3339) < slices.Max(finished), "not the snapshot's time")
-
 	d.startClusters("eu1")
 	d.waitForState("well")
-	d.mustEtcdctl("us1", "del", "written")
+	periods := lists.Map(store.objects(), func(object string) string { return strings.Split(object, "-")[3] })
+	assert.DeepEqual(t, periods, lists.SortedUnique(periods))
+
+	// A restored copy uploads nothing until it is told to.
 	file := filepath.Join(t.TempDir(), "snapshot.db")
-	assert.Equal(t, failureOf(store.rclone("copyto", "store:backups/"+slices.Max(uploadsOf("us1")), file)), "")
-	d.mustRunAndLog("backup", "restore", file, "--overwrite", "vault", "--auto-approve")
-	d.expectRestored(before.Header.Revision, data, before, clusterNames...)
+	assert.Equal(t, failureOf(store.rclone("copyto", "store:backups/"+slices.Max(store.objects()), file)), "")
+	admin.withRoles("destroy-data").mustRunAndLog("destroy", "--delete-data", "vault", "--auto-approve")
+	uploads := store.objects()
+	d.mustRunAndLog("backup", "restore", file, "--auto-approve")
+	assert.DeepEqual(t, d.readData("us1"), data)
+	assert.Equal(t, d.runNow("us1", "backup"), "0")
+	assert.DeepEqual(t, store.objects(), uploads)
+	assert.DeepEqual(t, d.states(), map[string]string{"backup": "suspended", "drill-region-loss": "suspended", "renewal": "ok"})
+	d.expectExit(0, "resume", "--schedules")
+	d.waitForSuccess(time.Now(), "backup")
+
+	stolen := d.stealToken("backup", "eu1", "us1")
+	declare(drill)
+	operator.mustApply()
+	d.expectRevoked(stolen)
+	operator.expectEmptyPlan()
+}
+
+func (d *etcdDeployment) loadUploaderImage(store objectStore) {
+	d.sandbox.mustRunSandboxCLI(d.t, "load-image", "--rootfs", store.rcloneRootFS(), "quorate.test/rclone:1.73", "/rclone")
 }

@@ -346,7 +346,12 @@ const waitTimeout = 3 * time.Minute
 // eventually polls check until it returns "", and fails the test after waitTimeout.
 func eventually(t *testing.T, what string, check func() string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+	eventuallyWithin(t, waitTimeout, what, check)
+}
+
+func eventuallyWithin(t *testing.T, timeout time.Duration, what string, check func() string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	for {
 		problem := check()
@@ -355,7 +360,7 @@ func eventually(t *testing.T, what string, check func() string) {
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("waited %s until %s: %s", waitTimeout, what, problem)
+			t.Fatalf("waited %s until %s: %s", timeout, what, problem)
 		case <-time.After(time.Second): // an exec in a container costs half a second of CPU time
 		}
 	}

@@ -189,7 +189,6 @@ func TestPostgresBackups(t *testing.T) {
 	d.expectEmptyPlan()
 	generation := d.waitUntilRecoverable().DatabaseID
 	d.checkImageThatCannotArchive()
-	d.checkScheduledBackups()
 	d.checkBackupOutlivesConnection()
 	d.checkRequiredBackup()
 
@@ -242,24 +241,6 @@ func (d *postgresDeployment) checkRequiredBackup() {
 	d.editFile("topology.yaml", "requireBackup: 1h", "requireBackup: 1m")
 	d.waitForStatus("the backup is too old", func(s postgresStatus) bool { return time.Since(s.Archive.LastBackup) > time.Minute })
 	assert.DeepEqual(d.t, d.refusalCodes("apply", "--auto-approve"), []string{"no-backup"})
-}
-
-// checkScheduledBackups starts the Jobs of both regions at the same time, under the RBAC mode backup.
-func (d *postgresDeployment) checkScheduledBackups() {
-	const namespace = "quorate-backup"
-	name, kubeconfig, before := "quorate-backup-"+d.settings.Name, d.kubeconfigWithRole("backup"), d.waitUntilRecoverable()
-	manifests := d.writeScratchFile(d.expectExit(0, "backup", "schedule", "--cron", "0 0 1 1 *").Stdout)
-	defer d.deleteNamespace(namespace)
-	for _, args := range []string{
-		"apply -f " + manifests + " -l quorate.dev/backup-cluster=CLUSTER",
-		"create secret generic " + name + " --from-file=config=" + kubeconfig,
-		"create job first --from cronjob/" + name, "wait job/first --for condition=Complete --timeout 3m",
-	} {
-		for _, cluster := range []string{"eu1", "us1"} {
-			d.mustKubectl(cluster, strings.Fields("-n "+namespace+" "+strings.Replace(args, "CLUSTER", cluster, 1))...)
-		}
-	}
-	d.waitForStatus("there is a later backup", func(s postgresStatus) bool { return s.Archive.LastBackup.After(before.Archive.LastBackup) })
 }
 
 // A table is dropped after a failover. It is restored beside the original, and its rows are copied back.

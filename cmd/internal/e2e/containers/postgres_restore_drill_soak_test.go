@@ -5,7 +5,6 @@ package containers
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -53,7 +52,7 @@ func (d restoreDrills) expectNothingLeft() {
 		eventually(d.t, "nothing of a drill is left in "+cluster, func() string {
 			all := d.mustKubectl(cluster, "get", "namespaces,pods,pvc,pv,configmaps", "--all-namespaces")
 			return strings.Join(lists.Filter(strings.Split(all, "\n"), func(line string) bool {
-				return strings.Contains(line, drillName) && !strings.Contains(line, "quorate-drills")
+				return strings.Contains(line, drillName)
 			}), "\n")
 		})
 	}
@@ -81,7 +80,6 @@ func TestPostgresRestoreDrill(t *testing.T) {
 	d.checkKilledDrills()
 	d.checkWrongPassphrase()
 	d.checkDamagedRepository()
-	d.checkScheduledDrills()
 	for _, cluster := range d.clusters() { // the schedule's ServiceAccount has replaced the group
 		roles := d.expectExit(0, "rbac", "--mode", "restore-drill", "--cluster", cluster, "--group", "restore-drill").Stdout
 		d.mustKubectl(cluster, "apply", "-f", d.writeScratchFile(roles))
@@ -179,41 +177,6 @@ func (d restoreDrills) checkDamagedRepository() {
 	rclone("copyto", "--ignore-times", d.writeScratchFile(string(damaged)), root+bundles[0])
 	d.expect("unreadable-backup")
 	rclone("copyto", "--ignore-times", saved, root+bundles[0])
-}
-
-// checkScheduledDrills runs the guide's uploader after a drill that passes, and after one that fails.
-func (d restoreDrills) checkScheduledDrills() {
-	const namespace = "quorate-drills"
-	name, kubeconfig := drillName, d.kubeconfigWithRole("restore-drill")
-	d.sandbox.mustRunSandboxCLI(d.t, "load-image", "--rootfs", d.store.rcloneRootFS(), "quorate.test/rclone:1.73", "/rclone")
-	example, err := os.ReadFile("../../../../docs/examples/backup/rclone-reports.yaml")
-	assert.NilError(d.t, err)
-	uploader := d.writeScratchFile(strings.Replace(string(example), "rclone/rclone", "quorate.test/rclone", 1))
-	kubectl := func(args string) string { return d.mustKubectl("us1", strings.Fields("-n "+namespace+" "+args)...) }
-	defer d.deleteNamespace(namespace)
-	for i, c := range []struct {
-		query, condition, exitCode string
-	}{{"select true", "Complete", "0"}, {"select false", "Failed", "13"}} {
-		kubectl("apply -f " + d.writeScratchFile(d.expectExit(0, "drill", "schedule", "restore", "--cron", "0 0 1 1 *", "--query", c.query,
-			"--image", "quorate.test/quorate:test", "--uploader", uploader).Stdout))
-		if i == 0 {
-			kubectl("label namespace " + namespace + " pod-security.kubernetes.io/enforce=restricted")
-			kubectl("create secret generic " + name + " --from-file=config=" + kubeconfig)
-			kubectl("create secret generic backup-store --from-env-file=" + d.writeScratchFile(strings.Join(d.store.env, "\n")))
-		}
-		job := fmt.Sprint("run", i)
-		kubectl("create job " + job + " --from cronjob/" + name)
-		eventually(d.t, "the Job has finished", func() string {
-			if strings.Contains(kubectl("get job "+job+" -o jsonpath={.status.conditions[*].type}"), c.condition) {
-				return ""
-			}
-			return d.sandbox.kubectl(d.t, "us1", "-n", namespace, "logs", "job/"+job, "--all-containers", "--ignore-errors").Stdout + "…"
-		})
-		pod := strings.Split(kubectl("get pods -l job-name="+job+" -o "+
-			"jsonpath={.items[0].metadata.name}/{.items[0].status.containerStatuses[0].state.terminated.exitCode}"), "/")
-		assert.Equal(d.t, pod[1], c.exitCode)
-		assert.Equal(d.t, d.store.rclone("lsf", "store:backups/drills/"+pod[0]).Stdout, "report.html\nreport.json\nreport.xml\n")
-	}
 }
 
 func (d restoreDrills) checkDamagedPage() {

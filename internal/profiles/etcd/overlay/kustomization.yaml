@@ -2,7 +2,7 @@
 {{.OverlayNote}}
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-namespace: {{scalar .Namespace}}
+{{template "namespace" .}}
 resources:
   - ../../base
   - namespace.yaml
