@@ -53,7 +53,8 @@ func (r scheduledRenewal) addSteps(ps *planState, b *planBuilder) {
 	if own := findClusterState(ps.clusterStates, r.Cluster); own != nil && own.Webhook != nil && own.Webhook.Server.Exists &&
 		own.Webhook.CertificateDue != "" {
 		b.addStep(Step{
-			ID: r.Cluster + "/webhook/credentials", Kind: KindHook, Cluster: r.Cluster, Region: own.Region, Payload: Payload{Hook: HookWebhook},
+			ID: r.Cluster + "/webhook/credentials", Kind: KindHook, Cluster: r.Cluster, Region: own.Region,
+			Payload: Payload{Hook: HookWebhook},
 			Summary: "Issue the certificate of the eviction webhook in " + r.Cluster, Why: own.Webhook.CertificateDue,
 		})
 	}

@@ -21,11 +21,13 @@ func issueScheduleTokens(ps *planState, b *planBuilder) {
 		for _, peer := range lists.Filter(available, func(peer *targetCluster) bool { return peer != s }) {
 			for _, task := range tasks {
 				if why := schedules.TokenFor(task.Name, s.state, peer.state).Due; why != "" && !isHidden(s.state.Schedules) {
-					step.Payload.Peers, step.Payload.Tasks, step.Why = append(step.Payload.Peers, peer.name), append(step.Payload.Tasks, task.Name), why
+					step.Payload.Peers, step.Payload.Tasks = append(step.Payload.Peers, peer.name), append(step.Payload.Tasks, task.Name)
+					step.Why = why
 				}
 			}
 		}
-		if step.Payload.Peers, step.Payload.Tasks = slices.Compact(step.Payload.Peers), lists.SortedUnique(step.Payload.Tasks); step.Why != "" {
+		step.Payload.Peers, step.Payload.Tasks = slices.Compact(step.Payload.Peers), lists.SortedUnique(step.Payload.Tasks)
+		if step.Why != "" {
 			b.addStep(step, b.lastApplySteps()...)
 		}
 	}
@@ -43,8 +45,10 @@ func noteFailureDrills(b *planBuilder, tasks []schedules.Task) {
 		if slices.ContainsFunc(b.plan.Objects, func(c ObjectChange) bool {
 			return c.Object.Name == schedules.ObjectName(task.Name) || c.Object.Name == schedules.RoleName(b.plan.Deployment, task.Name)
 		}) {
-			b.addNote("schedule " + task.Name + " injects a real failure (" + strings.TrimSpace(task.Drill.Drill+" "+task.Drill.Lose) + ") at \"" +
-				task.Cron + "\", without a prompt. Unlike those of other schedules, its tokens let each cluster create and delete pods, and " +
+			b.addNote("schedule " + task.Name + " injects a real failure (" + strings.TrimSpace(task.Drill.Drill+" "+task.Drill.Lose) +
+				") at \"" +
+				task.Cron + "\", without a prompt. Unlike those of other schedules, its tokens let each cluster create and delete pods, " +
+				"and " +
 				"change the StatefulSets, in all clusters [failure-drill]")
 		}
 	}

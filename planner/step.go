@@ -56,7 +56,7 @@ type Payload struct {
 	Rebuilt         *RebuiltCluster `json:"rebuilt,omitempty"`  // hook HookRebuilt
 	Version         string          `json:"version,omitempty"`  // HookFinalize: the resulting data version, such as 26.2, if known
 	IsRequested     bool            `json:"asked,omitempty"`    // HookFinalize, HookApproveProfile: requested with its own command
-	IsRevert        bool            `json:"back,omitempty"`     // HookFinalize: the upgrade was rolled back; switch-dns: an unguarded revert
+	IsRevert        bool            `json:"back,omitempty"`     // HookFinalize: after a rollback; switch-dns: an unguarded revert
 	// Generation is the resulting certificate generation. Certificates issued after IssuedAfter count as new (HookCertificates).
 	Generation  int       `json:"generation,omitempty"`
 	IssuedAfter time.Time `json:"issuedAfter,omitzero"`

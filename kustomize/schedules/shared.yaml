@@ -31,7 +31,7 @@ metadata:
     app.kubernetes.io/managed-by: quorate
     pod-security.kubernetes.io/enforce: baseline
 ---
-# Lets a restore drill delete its PV, even if the StorageClass retains volumes.
+# Lets a restore drill find its PV{{if $.HasPolicies}}, and delete it even if the StorageClass retains volumes{{end}}.
 {{template "clusterRoleBinding" list $ $name}}
 {{- range .}}
   - {kind: ServiceAccount, name: {{object .}}, namespace: {{$.Jobs}}}
@@ -39,7 +39,7 @@ metadata:
 ---
 {{template "object" list $ "rbac.authorization.k8s.io/v1" "ClusterRole" "" $name}}
 rules:
-  - {apiGroups: [""], resources: [persistentvolumes], verbs: [get, patch]}
+  - {apiGroups: [""], resources: [persistentvolumes], verbs: [get{{if $.HasPolicies}}, patch{{end}}]}
 {{- if $.HasPolicies}}
 ---
 # RBAC cannot limit that permission to the drills' own PVs.

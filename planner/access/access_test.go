@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"gotest.tools/v3/assert"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"sigs.k8s.io/yaml"
 
@@ -179,6 +180,22 @@ func TestManifestGrantsExactlyTheRequirements(t *testing.T) {
 			t.Errorf("%s: printed %v\nneeded %v", mode, got, want)
 		}
 	}
+}
+
+func TestSubjectsHaveSeparateBindings(t *testing.T) {
+	t.Parallel()
+	seen := map[string]bool{}
+	for _, subject := range []Subject{{Kind: "User", Name: "ci"}, {Kind: "Group", Name: "ci"}, {Kind: "User", Name: "jane"}} {
+		for document := range strings.SplitSeq(Manifest(Apply, newTestCluster(), Requirements(Apply, newTestCluster()), subject), "---\n") {
+			var binding rbacv1.RoleBinding
+			assert.NilError(t, yaml.Unmarshal([]byte(document), &binding))
+			if name := binding.Namespace + "/" + binding.Name; len(binding.Subjects) > 0 {
+				assert.Check(t, !seen[name], "granting the role to %v replaces %s", subject, name)
+				seen[name] = true
+			}
+		}
+	}
+	assert.Assert(t, len(seen) >= 3)
 }
 
 func permissionsGrantedBy(namespace string, rules []rbacv1.PolicyRule) []regions.Permission {

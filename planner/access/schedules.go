@@ -15,7 +15,9 @@ func (b *requirementsBuilder) addScheduleReads() {
 	if len(b.cluster.Tasks) == 0 {
 		return
 	}
-	for _, r := range [][2]string{{coreGroup, "configmaps"}, {coreGroup, "serviceaccounts"}, {batchGroup, "cronjobs"}, {appsGroup, "deployments"}} {
+	for _, r := range [][2]string{
+		{coreGroup, "configmaps"}, {coreGroup, "serviceaccounts"}, {batchGroup, "cronjobs"}, {appsGroup, "deployments"},
+	} {
 		b.addVerbs("to read the status of the schedules", true, r[0], r[1], schedules.Namespace(b.cluster.Deployment), "", "list")
 	}
 }

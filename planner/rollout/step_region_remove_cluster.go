@@ -130,7 +130,8 @@ func (w cleanUpClusterStep) stateConfigMapRef() regions.ObjectRef {
 // deleteObjects deletes everything but the state ConfigMap, and waits until it is gone, including StatefulSets that an earlier run
 // deleted.
 func (w cleanUpClusterStep) deleteObjects(ctx context.Context, state regions.ClusterState) error {
-	refs, last := splitScheduleRemains(w.run.plan.Deployment, lists.Difference(w.step.Payload.Objects, []regions.ObjectRef{w.stateConfigMapRef()}))
+	refs, last := splitScheduleRemains(w.run.plan.Deployment,
+		lists.Difference(w.step.Payload.Objects, []regions.ObjectRef{w.stateConfigMapRef()}))
 	for _, ref := range refs {
 		var err error
 		if ref.IsBuiltinKind("StatefulSet") {

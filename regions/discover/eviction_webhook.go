@@ -25,5 +25,6 @@ func (b *proposalBuilder) webhookTasks() []string {
 		return nil
 	}
 	return []string{"review spec.evictionWebhook, which keeps node drains from losing quorum. " + webhookExposure +
-		". Each API server must reach its cluster's pods on TCP port 10250"}
+		". Each API server must reach its cluster's pods on TCP port 10250. The tokens of spec.monitor and spec.schedules " +
+		"give similar access from their own namespace"}
 }

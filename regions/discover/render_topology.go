@@ -244,7 +244,8 @@ func (b *proposalBuilder) writeTLS(w *yamlWriter) {
 		w.writeLinef("  tls:\n    mode: cert-manager")
 		w.writeComment(4, IssuerAdvice)
 		w.writeLinef("    issuer: {name: %s, kind: %s}", strings.Trim(yamlFlowSequence([]string{issuer}), "[]"), b.choices.IssuerKind)
-		w.writeComment(4, "quorate distributes renewed certificates only after all replicas trust the issuing CA. spec.schedules.renewal does "+
+		w.writeComment(4, "quorate distributes renewed certificates only after all replicas trust the issuing CA. "+
+			"spec.schedules.renewal does "+
 			"that. Without it, run `quorate certs renew` every week.")
 		w.writeLinef("    handOn: %s", regions.CertDistributionEnabled)
 	case b.profile.HasBuiltinManifests():

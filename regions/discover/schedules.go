@@ -17,5 +17,6 @@ func (b *proposalBuilder) writeSchedules(w *yamlWriter) {
 	if hasImage {
 		w.writeLinef("  #   backup: {cron: \"0 3 * * *\"}\n  #   drills: [{drill: restore, cron: \"0 9 * * 1\"}]")
 	}
-	w.writeLinef("  # archive:\n  #   secret: %s-archive\n  #   retentionDays: 14\n  #   repository: %s", b.choices.Name, b.profile.Archive.Example)
+	w.writeLinef("  # archive:\n  #   secret: %s-archive\n  #   retentionDays: 14\n  #   repository: %s", b.choices.Name,
+		b.profile.Archive.Example)
 }

@@ -173,6 +173,29 @@ func (r *renewalFixture) mustRenewDueTokens(t *testing.T) {
 	}
 }
 
+// Each Job is a new process, which has only the mounted Secret. The provider caps tokens at 24 hours, the renewal runs as rarely as a
+// topology may declare, and every third Job is missed.
+func TestTaskTokensLastFiveYears(t *testing.T) {
+	t.Parallel()
+	r := newRenewalFixture(t)
+	r.now = r.now.Add(80 * oneDay) // the fixture's first token lasts 90
+	r.scope.Task, r.scope.Namespaces = "backup", map[string]string{"euw1": "bank"}
+	const interval = 6 * time.Hour
+	for i, end := 0, r.now.Add(5*366*oneDay); r.now.Before(end); i, r.now = i+1, r.now.Add(interval) {
+		token, metadata := r.storedToken(t)
+		if !metadata.Expires.After(r.now) || token != r.validToken {
+			t.Fatalf("at %s, the Secret has %s, %+v\n%s", r.now, token, metadata, r.logged)
+		}
+		if r.expires = r.now.Add(oneDay); i%3 == 2 {
+			continue
+		}
+		writeMountedFile(t, r.dir, "euw1.token", token)
+		r.mounted.reload()
+		r.TokenRenewer = NewTokenRenewer(r.localCluster, r.mounted, r.scope)
+		r.mustRenewDueTokens(t)
+	}
+}
+
 // The new token is stored and used, even while the mounted file still has the previous one.
 func TestTokenIsRenewedBeforeHalfItsLifetime(t *testing.T) {
 	t.Parallel()

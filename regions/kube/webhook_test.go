@@ -79,7 +79,7 @@ func TestWebhookCredentialsAreRenewedAndRegistered(t *testing.T) {
 	}
 	issue := func() string {
 		assert.Assert(t, mustObserve(t, c, scope).Webhook.CertificateDue != "")
-		grant, err := c.IssueWebhookToken(t.Context(), scope, "c1", scope.Webhook.Watches["c1"])
+		grant, err := c.IssuePeerToken(t.Context(), scope, "", "c1", scope.Webhook.Watches["c1"])
 		assert.NilError(t, err)
 		assert.NilError(t, c.StoreWebhookCredentials(t.Context(), scope, []TokenGrant{grant}))
 		register() // the overlay must not remove the registration
@@ -156,11 +156,11 @@ func TestStoringWebhookTokensKeepsOtherTokensAndIssuesNoCertificate(t *testing.T
 	t.Parallel()
 	c, namespace := newSandboxNamespace(t)
 	scope := newWebhookScope(t, c, namespace, time.Now)
-	grant, err := c.IssueWebhookToken(t.Context(), scope, "c1", scope.Webhook.Watches["c1"])
+	grant, err := c.IssuePeerToken(t.Context(), scope, "", "c1", scope.Webhook.Watches["c1"])
 	assert.NilError(t, err)
-	assert.NilError(t, c.StoreWebhookTokens(t.Context(), scope, []TokenGrant{grant}))
+	assert.NilError(t, c.StorePeerTokens(t.Context(), scope, "", []TokenGrant{grant}))
 	grant.Cluster, scope.Webhook.Watches = "other", map[string]Endpoint{"other": grant.endpoint}
-	assert.NilError(t, c.StoreWebhookTokens(t.Context(), scope, []TokenGrant{grant}))
+	assert.NilError(t, c.StorePeerTokens(t.Context(), scope, "", []TokenGrant{grant}))
 	secret, err := c.getCredentialsSecret(t.Context(), scope.forWebhook())
 	assert.NilError(t, err)
 	assert.DeepEqual(t, slices.Sorted(maps.Keys(secret.Data)), []string{"c1.token", "kubeconfig", "other.token"})

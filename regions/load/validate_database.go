@@ -74,7 +74,8 @@ func databaseCodeDocs() []CodeDoc {
 		{codeUnsupportedVersion, regions.SeverityError, "the profile does not support the image of a sidecar or of the proxies"},
 		{CodeEndpointNotServed, regions.SeverityWarning, "a patch or component keeps the connection string of spec.endpoints from working"},
 		{CodeInvalidSchedule, regions.SeverityError, "a schedule or the monitor is incomplete, or cannot work with this topology"},
-		{codeDoubtfulSchedule, regions.SeverityWarning, "spec.schedules omits the backups of spec.archive, or repeats a drill within an hour"},
+		{codeDoubtfulSchedule, regions.SeverityWarning,
+			"spec.schedules omits the backups of spec.archive, or repeats a drill within an hour"},
 		{codeInvalidThreads, regions.SeverityError, "the proxies cannot have that number of threads"},
 		{codeEndpointNamespaces, regions.SeverityError, "spec.endpoints requires the same namespace in all clusters"},
 	}

@@ -136,7 +136,8 @@ func (c scheduleValidator) validateDrills(drills []regions.DrillSchedule) {
 		path, name := indexPath("spec.schedules.drills", i), schedules.DrillName(d)
 		switch {
 		case d.Name != "" && (len(validation.IsDNS1123Label(d.Name)) > 0 || len(d.Name) > maxDrillNameLength):
-			c.errorf(path+".name", CodeInvalidSchedule, fmt.Sprintf("use at most %d lower-case letters, digits and hyphens", maxDrillNameLength),
+			c.errorf(path+".name", CodeInvalidSchedule,
+				fmt.Sprintf("use at most %d lower-case letters, digits and hyphens", maxDrillNameLength),
 				"%q is not a valid name for a drill", truncateForMessage(d.Name))
 		case seen[name]:
 			c.errorf(path, CodeInvalidSchedule, "give each its own name", "two drills are named %q", truncateForMessage(name))
@@ -186,7 +187,8 @@ func (c scheduleValidator) validateUploader(path string, u *regions.Uploader) {
 func (c scheduleValidator) rejectPasswords(path string, values []string) {
 	for i, value := range values {
 		if passwordPattern.MatchString(value) || redact.IsCredential(redact.TokenInURL(value)) {
-			c.errorf(indexPath(path, i), CodeInvalidSchedule, "use an environment variable from a Secret, or an address without credentials",
+			c.errorf(indexPath(path, i), CodeInvalidSchedule,
+				"use an environment variable from a Secret, or an address without credentials",
 				"the value contains a password or a token, which the CronJob and every plan would show")
 		}
 	}

@@ -119,8 +119,17 @@ func (h Health) judgeJobs(task *regions.TaskState, jobs regions.JobRecords, now 
 		return h.with(Stopped, "no Job has reported since one was due at "+due.Format(time.RFC3339))
 	case verdict.Result == regions.JobFailed:
 		return h.with(Failing, describeJob(verdict)+" failed: "+texts.SafeLine(verdict.Message))
+	case h.Skipped != "" && h.isOverdue(task, last):
+		return h.with(Stopped, "its Jobs keep being skipped: "+h.Skipped)
 	}
 	return h
+}
+
+// isOverdue reports whether two periods and a day have gone by without the work. The leader may stay away for as long as a user wants.
+func (h Health) isOverdue(task *regions.TaskState, last regions.JobRecord) bool {
+	since := slices.MaxFunc([]time.Time{task.Changed, h.LastSuccess}, time.Time.Compare)
+	second := regions.NextCronTime(task.Cron, task.TimeZone, regions.NextCronTime(task.Cron, task.TimeZone, since))
+	return h.Name != Leader && !last.Started.Before(second) && last.Started.Sub(since) >= 24*time.Hour
 }
 
 func describeJob(j regions.JobRecord) string {

@@ -24,6 +24,6 @@ func TestTokensAreRequestedOnlyForKnownKinds(t *testing.T) {
 	}
 	assert.DeepEqual(t, files, []string{
 		"cmd/internal/session/dns_credentials.go", "regions/kube/dns_token_renewal.go",
-		"regions/kube/dns_tokens.go", "regions/kube/webhook_credentials.go",
+		"regions/kube/dns_tokens.go", "regions/kube/token_holders.go",
 	})
 }

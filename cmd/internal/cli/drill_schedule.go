@@ -51,7 +51,8 @@ func (a *app) checkScheduledDrills(t *regions.Topology) (out regions.Problems) {
 			out = append(out, regions.Problem{
 				Severity: regions.SeverityError, Code: load.CodeInvalidSchedule, Path: fmt.Sprintf("spec.schedules.drills[%d]", i),
 				Message: strings.Join(strings.Fields(formatError(err)), " "),
-				Hint:    nextStepHint(withFallbackHint(failure.InvalidInput(err), "the fields are the flags of `quorate drill run --help`")),
+				Hint: nextStepHint(withFallbackHint(failure.InvalidInput(err),
+					"the fields are the flags of `quorate drill run --help`")),
 			})
 		}
 	}

@@ -2,12 +2,17 @@ package cli
 
 import (
 	"os"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"gotest.tools/v3/assert"
 	"gotest.tools/v3/assert/cmp"
+
+	"quorate.dev/quorate/regions"
 )
 
 // mustParseCommandLine returns the command that a command line selects, with its flags parsed.
@@ -41,15 +46,37 @@ func TestSavedPlanNamesItsFlags(t *testing.T) {
 }
 
 func TestDrillFilesKeepTheirFieldNames(t *testing.T) {
-	flags := mustParseCommandLine(t, "drill schedule --duration 20s --observe 5s --probe tcp://127.0.0.1:1").LocalNonPersistentFlags()
+	flags := mustParseCommandLine(t, "drill run --duration 20s --observe 5s --probe tcp://127.0.0.1:1").LocalNonPersistentFlags()
 	name, err := parseDrillFile([]byte("{drill: zone-loss, lasts: 1h, watch: 1h, recover: 30s, at-most: 3, writes-lost: 2}"), flags)
 	assert.NilError(t, err)
-	assert.DeepEqual(t, drillFileFromFlags(flags, name), map[string]any{
-		"drill": "zone-loss", "lasts": "20s", "watch": "5s", "recover": "30s", "at-most": "3", "writes-lost": "2",
-		"ask": []string{"tcp://127.0.0.1:1"},
-	})
+	assert.Equal(t, name, "zone-loss")
+	for flag, want := range map[string]string{
+		"duration": "20s", "observe": "5s", "max-recovery-time": "30s", "max-replicas": "3", "max-lost-writes": "2",
+		"probe": "[tcp://127.0.0.1:1]",
+	} {
+		assert.Check(t, cmp.Equal(flags.Lookup(flag).Value.String(), want), flag)
+	}
 	_, err = parseDrillFile([]byte("{drill: zone-loss, duration: 1h}"), flags)
 	assert.ErrorContains(t, err, `equivalent of --duration is the field "lasts"`)
+}
+
+// A new flag of `drill run` needs a field in regions.DrillSchedule, or an entry here.
+func TestScheduledDrillsHaveTheFlagsAsFields(t *testing.T) {
+	fields := []string{"auto-approve", "dry-run", "help", "report"}
+	for field := range reflect.TypeFor[regions.DrillSchedule]().Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
+		if !slices.Contains([]string{"drill", "name", "cron", "deadline", "uploader"}, name) {
+			assert.Check(t, !slices.Contains(fields, name) && !strings.HasPrefix(name, "skip-"), name)
+			fields = append(fields, name)
+		}
+	}
+	var flags []string
+	mustParseCommandLine(t, "drill run").LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden && f.Deprecated == "" && !strings.HasPrefix(f.Name, "skip-") {
+			flags = append(flags, f.Name)
+		}
+	})
+	assert.DeepEqual(t, slices.Sorted(slices.Values(fields)), flags)
 }
 
 func TestOutputFlagShorthand(t *testing.T) {

@@ -14,13 +14,13 @@ func commandsExemptFromDryRun() map[string]string {
 	)
 	return map[string]string{
 		"certs check": reads, "dns plan": reads, "dns records": reads, "dns serve": "it only answers", "dns verify": reads,
-		"drill list": reads, "drill report": reads, "drill exit": reads,
+		"drill list": reads, "drill report": reads, "job": "its schedule says what it does",
 		"history": reads, "lock": reads, "plan": files, "preflight": "it removes the pod with which it looks at the network",
 		"probe listen": reads, "probe reach": reads, "rehearse": reads, "sql": "people say what it does", "status": reads,
 		"terraform check": reads, "terraform external": reads, "validate": reads, "monitor": reads, "eviction-webhook": reads,
-		"certs schedule": prints, "completion": prints, "man": prints, "rbac": prints, "schema": prints,
+		"monitor rules": prints, "completion": prints, "man": prints, "rbac": prints, "schema": prints,
 		"backup create": "it changes no data, and removes its helper pod", "backup verify": "it removes its scratch namespace",
-		"backup schedule": prints, "explain": prints, "logs": reads, "support-bundle": files,
+		"explain": prints, "logs": reads, "support-bundle": files,
 		"version": prints, "profile show": prints, "certs client": files, "init": files, "render": files,
 		"import check": reads, "import status": reads,
 	}

@@ -146,7 +146,10 @@ func (c *jobCmd) checkReady(observed []planner.Observation) error {
 	switch {
 	case !slices.ContainsFunc(states, func(s regions.ClusterState) bool { return s.Stored.Database.Installed != "" }):
 		return postponedError("the installation has not finished")
-	case slices.ContainsFunc(states, func(s regions.ClusterState) bool { return s.Cluster == c.cluster && s.Stored.Restore.IsUnfinished() }):
+	case slices.ContainsFunc(states, func(s regions.ClusterState) bool {
+		return s.Cluster == c.cluster &&
+			s.Stored.Restore.IsUnfinished()
+	}):
 		return postponedError("a restore or recovery has not finished")
 	case regions.IsRestoredCopy(states) && slices.ContainsFunc(states, isSuspendedByRestore):
 		return postponedError("the schedule is suspended, because this database is a restored copy")

@@ -28,7 +28,8 @@ func (c *jobCmd) backupWork() jobWork {
 			if c.stage == "" {
 				return runNested(ctx, backupCreateCommand(c.app), nil)
 			}
-			return runNested(ctx, backupCreateCommand(c.app), []string{snapshotFile, "--receipt", receiptFile, "--prefer-cluster", c.cluster})
+			return runNested(ctx, backupCreateCommand(c.app),
+				[]string{snapshotFile, "--receipt", receiptFile, "--prefer-cluster", c.cluster})
 		},
 	}
 }

@@ -57,7 +57,8 @@ func (c *jobCmd) recordUpload(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("the uploader did not run: %w", err)
 	case len(problem) > 0:
-		return withFallbackHint(errors.New("the uploader failed: "+texts.SafeLine(string(problem))), "read the log of the container \"upload\"")
+		return withFallbackHint(errors.New("the uploader failed: "+texts.SafeLine(string(problem))),
+			"read the log of the container \"upload\"")
 	case c.session.Job.Task == schedules.Backup:
 		_, err = c.session.RecordBackup(ctx, receiptFile)
 	}

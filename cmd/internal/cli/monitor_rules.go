@@ -33,7 +33,8 @@ func monitorRulesCommand(a *app) *cobra.Command {
 			rules = strings.ReplaceAll(rules[strings.Index(rules, "groups:\n"):], placeholderURL, strings.TrimSuffix(docsURL, "/"))
 			if asObject {
 				head, err := yaml.Marshal(map[string]any{
-					"apiVersion": "monitoring.coreos.com/v1", "kind": "PrometheusRule", "metadata": map[string]any{"name": "quorate", "labels": labels},
+					"apiVersion": "monitoring.coreos.com/v1", "kind": "PrometheusRule",
+					"metadata": map[string]any{"name": "quorate", "labels": labels},
 				})
 				if err != nil {
 					return err
@@ -46,6 +47,7 @@ func monitorRulesCommand(a *app) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&asObject, "prometheus-rule", false, "print a PrometheusRule for the Prometheus Operator")
 	cmd.Flags().StringToStringVar(&labels, "label", map[string]string{}, "label of the PrometheusRule, as `name=value` (repeatable)")
-	cmd.Flags().StringVar(&docsURL, "docs-url", placeholderURL, "`address` at which your team reads quorate's repository, for the runbook links")
+	cmd.Flags().StringVar(&docsURL, "docs-url", placeholderURL,
+		"`address` at which your team reads quorate's repository, for the runbook links")
 	return cmd
 }

@@ -61,7 +61,8 @@ func addAllTokensFlag(cmd *cobra.Command, all *bool) {
 func (c tokensCmd) renewTokens(ctx context.Context, w *session.Clusters) error {
 	if len(tokens.Kinds(w.Topology)) == 0 {
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s has no in-cluster DNS servers, eviction webhook or schedules, so it "+
-			"uses no tokens", w.File)), "renew the credentials in your kubeconfig with your provider's tools; `quorate dns sync` and `quorate "+
+			"uses no tokens", w.File)), "renew the credentials in your kubeconfig with your provider's tools; `quorate dns sync` and "+
+			"`quorate "+
 			"monitor` use those")
 	}
 	if w.EndpointsErr != nil {

@@ -14,8 +14,6 @@ import (
 	"testing"
 
 	"gotest.tools/v3/assert"
-	appsv1 "k8s.io/api/apps/v1"
-	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 )
@@ -66,16 +64,14 @@ type runningMonitor struct {
 	address string
 }
 
-// startExampleMonitor runs the command of the example Deployment on loopback, with its volumes mounted under root.
-func startExampleMonitor(t *testing.T, root string, extraArgs ...string) runningMonitor {
+// startMonitor runs a monitor on loopback, with its volumes mounted under root.
+func startMonitor(t *testing.T, root string, extraArgs ...string) runningMonitor {
 	t.Helper()
-	var example appsv1.Deployment
-	assert.NilError(t, yaml.UnmarshalStrict([]byte(mustReadFile(t, monitoringExamples+"deployment.yaml")), &example))
-	var args []string
-	for _, arg := range example.Spec.Template.Spec.Containers[0].Args {
-		args = append(args, strings.NewReplacer("=/", "="+root+"/", "--listen=:9742", "--listen=127.0.0.1:0").Replace(arg))
+	args := []string{
+		"monitor", "--file=" + root + "/topology/topology.yaml", "--kubeconfig=" + root + "/kubeconfig/config", "--listen=127.0.0.1:0",
+		"--refresh-interval=2s",
 	}
-	cmd := exec.CommandContext(t.Context(), testEnv.quorate, slices.Concat(args, []string{"--refresh-interval=2s"}, extraArgs)...)
+	cmd := exec.CommandContext(t.Context(), testEnv.quorate, slices.Concat(args, extraArgs)...)
 	cmd.Env = []string{} // like the image, it has no home directory
 	p := subprocess.Start(t, cmd)
 	return runningMonitor{p, t, p.WaitForSubmatch(t, regexp.MustCompile(`http://(127\.0\.0\.1:\d+)/metrics`))}

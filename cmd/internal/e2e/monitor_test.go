@@ -1,18 +1,13 @@
 package e2e
 
 import (
-	"context"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
 	"gotest.tools/v3/assert"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
+	"k8s.io/client-go/tools/clientcmd"
 )
 
 // The golden file has every metric; see TestAllMetrics in package monitor.
@@ -23,8 +18,7 @@ func TestAlertRulesAndMetricsPassPromtool(t *testing.T) {
 	runPromtool(t, mustReadFile(t, "../monitor/testdata/metrics.golden"), "check", "metrics")
 }
 
-// monitorUser is the ServiceAccount of docs/examples/monitoring/serviceaccount.yaml.
-const monitorUser = "system:serviceaccount:quorate-monitor:bank"
+const monitorUser = "watcher"
 
 // A real Prometheus scrapes a monitor that has only the printed roles. A stopped replica and a stopped control plane each change the gauges
 // in the next refresh, fire their alerts, and fail `status --check`.
@@ -37,8 +31,8 @@ func TestMonitorFiresAlerts(t *testing.T) {
 	d.expectExit(0, "sql", "--execute", "BACKUP INTO 'nodelocal://1/daily'") // otherwise, QuorateBackupTooOld fires
 	root := t.TempDir()
 	d.checkMonitorRole(root)
-	projectFile(t, filepath.Join(root, "kubeconfig", "config"), d.deployMonitorExample())
-	m := startExampleMonitor(t, root)
+	projectFile(t, filepath.Join(root, "kubeconfig", "config"), d.kubeconfigAs(monitorUser))
+	m := startMonitor(t, root)
 	m.expectAfterOneRefresh(map[string]float64{`quorate_survival_check{result="unknown"}`: 1})
 	d.grantRBACMode("monitor-exec", monitorUser)
 	prometheus := startPrometheus(t, m.address)
@@ -104,7 +98,7 @@ func (d *testDeployment) checkMonitorRole(root string) {
 	proxied, usage := d.sandbox.impersonateUser(d.t, monitorUser)
 	projectFile(d.t, mounted, applied)
 	projectFile(d.t, filepath.Join(root, "kubeconfig", "config"), mustReadFile(d.t, proxied.kubeconfig))
-	m := startExampleMonitor(d.t, root, "--query-database=false")
+	m := startMonitor(d.t, root, "--query-database=false")
 	projectFile(d.t, mounted, mustReadFile(d.t, d.topologyPath()))
 	m.expectAfterOneRefresh(map[string]float64{`quorate_data_available{kind="dns-credentials",cluster="use1"}`: 0})
 	projectFile(d.t, mounted, applied)
@@ -120,26 +114,16 @@ func (d *testDeployment) checkMonitorRole(root string) {
 	assert.Equal(d.t, m.Wait(), 0, m.Output())
 }
 
-// deployMonitorExample follows the guide: it creates the ServiceAccounts, and the example Deployment in a namespace that enforces the
-// restricted Pod Security Standard. It returns the kubeconfig with the ServiceAccounts' tokens.
-func (d *testDeployment) deployMonitorExample() (kubeconfig string) {
+// kubeconfigAs returns the sandbox's kubeconfig with every user impersonating another. It has no proxy that could hide a stopped cluster.
+func (d *testDeployment) kubeconfigAs(user string) string {
 	d.t.Helper()
-	const namespace = "quorate-monitor"
-	for _, cluster := range clusterNames {
-		d.sandbox.kubectl(d.t, "", "--context", cluster, "apply", "-f", monitoringExamples+"serviceaccount.yaml")
-		d.waitForCondition("the token in "+cluster, func(ctx context.Context) (bool, error) {
-			secret, err := d.sandbox.clients[cluster].CoreV1().Secrets(namespace).Get(ctx, "bank-token", metav1.GetOptions{})
-			return err == nil && len(secret.Data["token"]) > 0, err
-		})
-	}
-	script := exec.CommandContext(d.t.Context(), monitoringExamples+"kubeconfig.sh", clusterNames...)
-	script.Env = append(os.Environ(), "KUBECONFIG="+d.sandbox.kubeconfig, "PATH="+filepath.Dir(kubectlPath(d.t))+":"+os.Getenv("PATH"))
-	kubeconfig, err := subprocess.Output(script)
+	config, err := clientcmd.LoadFromFile(d.sandbox.kubeconfig)
 	assert.NilError(d.t, err)
-	d.sandbox.kubectl(d.t, "", "--context", "use1", "apply", "--warnings-as-errors", "-f", monitoringExamples+"deployment.yaml")
-	d.waitForCondition("the example's pod is admitted", func(ctx context.Context) (bool, error) {
-		pods, err := d.sandbox.clients["use1"].CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{})
-		return err == nil && len(pods.Items) == 1, err
-	})
-	return kubeconfig
+	assert.NilError(d.t, clientcmd.ResolveLocalPaths(config))
+	for _, auth := range config.AuthInfos {
+		auth.Impersonate = user
+	}
+	text, err := clientcmd.Write(*config)
+	assert.NilError(d.t, err)
+	return string(text)
 }

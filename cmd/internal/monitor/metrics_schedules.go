@@ -16,9 +16,11 @@ func (m *metricSet) addSchedules(s Snapshot) {
 		}
 		for _, holder := range s.States {
 			for _, issuer := range s.States { // a token for a lost cluster cannot be renewed
-				if token := schedules.TokenFor(h.Name, holder, issuer); issuer.Cluster != holder.Cluster && holder.Schedules.Task(h.Name) != nil {
-					m.add("quorate_schedule_token_expiry_timestamp_seconds", "Unix time at which the token expires with which the cluster's "+
-						"schedule reaches the target cluster, or 0 if it has none.", unixSeconds(token.Expires),
+				token := schedules.TokenFor(h.Name, holder, issuer)
+				if issuer.Cluster != holder.Cluster && holder.Schedules.Task(h.Name) != nil {
+					m.add("quorate_schedule_token_expiry_timestamp_seconds",
+						"Unix time at which the token expires with which the cluster's "+
+							"schedule reaches the target cluster, or 0 if it has none.", unixSeconds(token.Expires),
 						"schedule", h.Name, "cluster", holder.Cluster, "target_cluster", issuer.Cluster)
 				}
 			}

@@ -140,6 +140,7 @@ spec:
 func newStalledSnapshot(t *testing.T) Snapshot {
 	t.Helper()
 	loseNode := func(o *planner.Observation) {
+		o.State.Schedules = &regions.SchedulesState{Tasks: []regions.TaskState{{Name: "backup", Cron: "@daily"}}}
 		if o.Cluster == "c" {
 			o.State.Pods[0].Node, o.State.Pods[0].Ready = "n1", false
 			o.State.Nodes = []regions.NodeState{{Name: "n1", Unreachable: true, NotReadySince: time.Unix(600, 0)}}
@@ -195,9 +196,10 @@ func TestAllMetrics(t *testing.T) {
 	text += formatMetrics(t, newStalledSnapshot(t))
 	assert.Assert(t, strings.Contains(text, `quorate_not_writable_info{deployment="db",cluster="a",replica="db-0",code="stalled"`))
 	assert.Assert(t, cmp.Regexp(`node_lost_timestamp_seconds\{.*cluster="c".*replica="db-0",node_name="n1".*\} 600`, text))
+	assert.Assert(t, cmp.Regexp(`quorate_schedule_state\{.*schedule="backup",state="stopped".*\} 1`, text))
 	// The samples omit no metric.
 	assert.DeepEqual(t, metricNamesIn(text), metricNamesIn(readFile(t, "metrics.go")+readFile(t, "metrics_drains.go")+
-		readFile(t, "metrics_restore_drills.go")))
+		readFile(t, "metrics_restore_drills.go")+readFile(t, "metrics_schedules.go")))
 }
 
 func TestDocsAndRulesNameExportedMetrics(t *testing.T) {

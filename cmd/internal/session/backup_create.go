@@ -84,7 +84,8 @@ func (s *Session) CreateBackup(ctx context.Context, request BackupRequest) (Back
 	if err != nil {
 		return BackupResult{}, err
 	}
-	if observed = startingWith(request.PreferCluster, observed); request.PreferCluster != "" && observed[0].Cluster != request.PreferCluster {
+	observed = startingWith(request.PreferCluster, observed)
+	if request.PreferCluster != "" && observed[0].Cluster != request.PreferCluster {
 		warnings.add("ignoring --prefer-cluster, because " + texts.SafeValue(request.PreferCluster) +
 			" is not a cluster of the deployment")
 	}

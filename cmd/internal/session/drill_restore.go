@@ -109,7 +109,8 @@ func (s *Session) removeEarlierRestoreDrills(ctx context.Context, d *RestoreDril
 	for _, state := range planner.ReachableStates(d.Observed) {
 		client, scope := d.w.clientAndScope(state.Cluster)
 		for _, inNamespace := range []bool{false, true} {
-			earlier, err := helperpod.FindRestoreDrill(ctx, client, scope, helperpod.ArchiveOptions{IsDrill: true, InNamespace: inNamespace})
+			earlier, err := helperpod.FindRestoreDrill(ctx, client, scope,
+				helperpod.ArchiveOptions{IsDrill: true, InNamespace: inNamespace})
 			if earlier != nil {
 				s.printProgress("removing an earlier restore drill in " + state.Cluster)
 				err = s.cleanUpVerification(ctx, d.w, state.Cluster, earlier, warnings)

@@ -100,7 +100,8 @@ func (s *Session) readRecordedTopology(ctx context.Context) (TopologyFile, error
 		out.Data = []byte(next)
 		next = regions.NewStateQuorum(out.Topology, nil).NewestTopologyText(s.readPeerRecords(ctx, out.Topology))
 	}
-	if out.Topology.Spec.HelperImage, out.isAgreed = j.HelperImage, next == string(out.Data); out.Topology.Metadata.Name != j.Scope.Deployment {
+	out.Topology.Spec.HelperImage, out.isAgreed = j.HelperImage, next == string(out.Data)
+	if out.Topology.Metadata.Name != j.Scope.Deployment {
 		return out, errors.New("the recorded topology belongs to another deployment")
 	}
 	return out, nil

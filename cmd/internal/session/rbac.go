@@ -149,7 +149,8 @@ func (w *Clusters) missingPermissionsError(cluster string, mode access.Mode, nee
 	}
 	file := w.File
 	if mode == access.Schedules {
-		return fmt.Errorf("cluster %s: the schedules need cluster-scoped objects that the user of this kubeconfig context may not write:%s\n"+
+		return fmt.Errorf("cluster %s: the schedules need cluster-scoped objects that the user of this kubeconfig context may not "+
+			"write:%s\n"+
 			"  a cluster administrator installs them with: quorate rbac --mode %s --cluster %s -f %s | kubectl apply -f -", cluster,
 			text.String(), mode, cluster, file)
 	}

@@ -95,7 +95,8 @@ func keepSchedules(previous, current *regions.Topology) error {
 	if !current.HasSchedules() {
 		return nil
 	}
-	previous.Spec.Schedules, previous.Spec.Monitor, previous.Spec.HelperImage = current.Spec.Schedules, current.Spec.Monitor, current.HelperImage()
+	previous.Spec.Schedules, previous.Spec.Monitor = current.Spec.Schedules, current.Spec.Monitor
+	previous.Spec.HelperImage = current.HelperImage()
 	if s := current.Spec.Schedules; s != nil && s.Backup != nil && current.Spec.Archive != nil && previous.Spec.Archive == nil {
 		return failure.WithHint(failure.UnsafePlan(errors.New("refused: the rollback would remove spec.archive, and with it the backups")),
 			"restore the other values in the topology file, and run `quorate apply`")

@@ -55,9 +55,10 @@ func (s *Status) WarningAbout(id regions.ReplicaID) (text string) {
 			return finding.Summary()
 		}
 	}
-	if usage := s.DiskUsage; usage != nil && slices.ContainsFunc(slices.Concat(usage.Disks, usage.Quotas), func(u diskusage.ReplicaUsage) bool {
-		return u.ID == id && u.Percent >= diskusage.WarningPercent
-	}) {
+	if usage := s.DiskUsage; usage != nil && slices.ContainsFunc(slices.Concat(usage.Disks, usage.Quotas),
+		func(u diskusage.ReplicaUsage) bool {
+			return u.ID == id && u.Percent >= diskusage.WarningPercent
+		}) {
 		return id.String() + " is running out of space"
 	}
 	s.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {

@@ -500,3 +500,24 @@ tests:
         eval_time: 6m
         exp_samples:
           - {value: 1, labels: '{node_name="n1"}'}
+
+  - name: schedules fail, stop, and miss the renewal of their tokens
+    interval: 1m
+    input_series:
+      - series: quorate_schedule_state{quorate_deployment="bank", schedule="backup", state="failing"}
+        values: 1x20
+      - series: quorate_schedule_state{quorate_deployment="bank", schedule="leader", state="suspended"}
+        values: 1x20
+      - series: quorate_schedule_state{quorate_deployment="bank", schedule="renewal", state="stopped"}
+        values: 0x20
+      - series: quorate_schedule_token_expiry_timestamp_seconds{quorate_deployment="bank", quorate_cluster="use1", target_cluster="euw1"}
+        values: 18000x20
+      - series: quorate_schedule_token_expiry_timestamp_seconds{quorate_deployment="bank", quorate_cluster="use1", target_cluster="usw1"}
+        values: 43200x20
+    promql_expr_test:
+      - expr: count by (alertname, schedule, target_cluster) (ALERTS{alertname=~"QuorateSchedule.*", alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {value: 1, labels: '{alertname="QuorateScheduleFailing", schedule="backup"}'}
+          - {value: 1, labels: '{alertname="QuorateScheduleStopped", schedule="leader"}'}
+          - {value: 1, labels: '{alertname="QuorateScheduleTokensExpireSoon", target_cluster="euw1"}'}

@@ -108,7 +108,8 @@ func TestScheduledBackups(t *testing.T) {
 	admin.loadUploaderImage(store)
 	const backup = "backup: {cron: '* * * * *', uploader: {image: 'quorate.test/rclone:1.73', secret: store, command: [/rclone, copyto, " +
 		"--immutable, --s3-no-check-bucket, $(QUORATE_BACKUP_FILE), 'store:backups/$(QUORATE_BACKUP_NAME)']}}"
-	const drill = "drills: [{drill: region-loss, lose: ap-south, duration: 10s, observe: 2s, max-recovery-time: 3m, cron: '" + never + "'}]"
+	const settings = "lose: ap-south, duration: 10s, observe: 2s, max-recovery-time: 3m, cron: '" + never + "'"
+	const drill = "drills: [{drill: region-loss, " + settings + "}, {drill: failover-failback, name: evacuate, " + settings + "}]"
 	declare := func(schedules ...string) {
 		admin.writeTopology(func(s *topologySettings) {
 			s.Secure, s.PodSecurity, s.ExtraSpec = true, "restricted", "schedules: {"+strings.Join(schedules, ", ")+"}"
@@ -118,8 +119,10 @@ func TestScheduledBackups(t *testing.T) {
 	d := scheduled{admin}
 	t.Cleanup(d.removeSchedules)
 	for _, cluster := range clusterNames {
-		d.mustKubectl(cluster, "apply", "-f", d.writeScratchFile(d.expectExit(0, "rbac", "--mode", "schedules", "--cluster", cluster).Stdout))
-		d.inJobs(cluster, "create", "secret", "generic", "store", "--from-env-file="+d.writeScratchFile(strings.Join(store.env, "\n")+"-wrong"))
+		d.mustKubectl(cluster, "apply", "-f", d.writeScratchFile(d.expectExit(0, "rbac", "--mode", "schedules", "--cluster",
+			cluster).Stdout))
+		d.inJobs(cluster, "create", "secret", "generic", "store",
+			"--from-env-file="+d.writeScratchFile(strings.Join(store.env, "\n")+"-wrong"))
 	}
 	admin.restrictNamespaces("apply", "destroy-data")
 	operator := admin.withRoles("apply")
@@ -138,7 +141,9 @@ func TestScheduledBackups(t *testing.T) {
 	d.setSuspended("backup", true)
 	d.expectOnlyAllowedAccess("backup")
 	assert.Equal(t, d.runNow("us1", "drill-region-loss"), "0")
+	assert.Equal(t, d.runNow("eu1", "drill-evacuate"), "0")
 	d.setSuspended("backup", false)
+	operator.expectEmptyPlan()
 
 	d.stopClusters("eu1")
 	d.mustEtcdctl("us1", "put", "written", "during the outage")
@@ -163,7 +168,9 @@ func TestScheduledBackups(t *testing.T) {
 	assert.DeepEqual(t, d.readData("us1"), data)
 	assert.Equal(t, d.runNow("us1", "backup"), "0")
 	assert.DeepEqual(t, store.objects(), uploads)
-	assert.DeepEqual(t, d.states(), map[string]string{"backup": "suspended", "drill-region-loss": "suspended", "renewal": "ok"})
+	assert.DeepEqual(t, d.states(), map[string]string{
+		"backup": "suspended", "drill-region-loss": "suspended", "drill-evacuate": "suspended", "renewal": "ok",
+	})
 	d.expectExit(0, "resume", "--schedules")
 	d.waitForSuccess(time.Now(), "backup")
 

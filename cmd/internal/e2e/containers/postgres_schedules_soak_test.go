@@ -104,16 +104,19 @@ func TestPostgresSchedules(t *testing.T) {
 	}
 	d.mustRunAndLog("destroy", "--delete-data", "alone", "--auto-approve")
 	for _, cluster := range clusterNames {
-		left := d.mustKubectl(cluster, "get", "-o", "name", "--all-namespaces", "namespaces,roles,rolebindings,clusterroles,clusterrolebindings,"+
-			"validatingadmissionpolicies,validatingadmissionpolicybindings")
+		left := d.mustKubectl(cluster, "get", "-o", "name", "--all-namespaces",
+			"namespaces,roles,rolebindings,clusterroles,clusterrolebindings,"+
+				"validatingadmissionpolicies,validatingadmissionpolicybindings")
 		assert.DeepEqual(t, regexp.MustCompile(`.*quorate-.*alone.*`).FindAllString(left, -1), []string(nil))
 	}
 }
 
 // scrapeMonitor returns a function that waits until a real Prometheus fires exactly these alerts about the schedules and the clusters.
 func (d scheduled) scrapeMonitor(cluster string) func(want ...string) {
-	pod := d.inJobs(cluster, "get", "pods", "-o", `jsonpath={.items[?(@.metadata.annotations.prometheus\.io/scrape=="true")].metadata.name}`)
-	tunnel := subprocess.Start(d.t, exec.CommandContext(d.t.Context(), binaryPaths.kubectl, "--kubeconfig", d.sandbox.kubeconfig, "--context",
+	pod := d.inJobs(cluster, "get", "pods", "-o",
+		`jsonpath={.items[?(@.metadata.annotations.prometheus\.io/scrape=="true")].metadata.name}`)
+	tunnel := subprocess.Start(d.t, exec.CommandContext(d.t.Context(), binaryPaths.kubectl, "--kubeconfig", d.sandbox.kubeconfig,
+		"--context",
 		cluster, "-n", d.jobsNamespace(), "port-forward", "--address", "127.0.0.1", pod, ":metrics"))
 	prometheus := subprocess.StartPrometheus(d.t, d.expectExit(0, "monitor", "rules").Stdout,
 		tunnel.WaitForSubmatch(d.t, regexp.MustCompile(`from (127\.0\.0\.1:\d+)`)))
@@ -133,7 +136,8 @@ func (d scheduled) scrapeMonitor(cluster string) func(want ...string) {
 
 func (d scheduled) expectDrillMayNotChangeOtherPVs() {
 	volume := d.mustKubectl("us1", "-n", d.settings.Name, "get", "pvc", "-o", "jsonpath={.items[0].spec.volumeName}")
-	r := d.sandbox.kubectl(d.t, "us1", "--as", "system:serviceaccount:"+d.jobsNamespace()+":quorate-drill-restore", "label", "pv", volume, "a=b")
+	r := d.sandbox.kubectl(d.t, "us1", "--as", "system:serviceaccount:"+d.jobsNamespace()+":quorate-drill-restore", "label", "pv", volume,
+		"a=b")
 	assert.Assert(d.t, r.Code != 0 && strings.Contains(r.Stderr, "ValidatingAdmissionPolicy"), r.Stderr)
 }
 

@@ -121,7 +121,8 @@ func (d scheduled) runNow(cluster, name string) (exitCode string) {
 func (d scheduled) stealToken(task, holder, target string) kubernetes.Interface {
 	secret, err := d.sandbox.clients[holder].CoreV1().Secrets(d.jobsNamespace()).Get(d.t.Context(), "quorate-"+task, metav1.GetOptions{})
 	assert.NilError(d.t, err)
-	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(&clientcmd.ClientConfigLoadingRules{ExplicitPath: d.sandbox.kubeconfig},
+	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(
+		&clientcmd.ClientConfigLoadingRules{ExplicitPath: d.sandbox.kubeconfig},
 		&clientcmd.ConfigOverrides{CurrentContext: target}).ClientConfig()
 	assert.NilError(d.t, err)
 	config = rest.AnonymousClientConfig(config)
@@ -166,13 +167,15 @@ func (d scheduled) expectOnlyAllowedAccess(tasks ...string) {
 		forbidden = append(forbidden, writesOfWorkloadsAndRBAC(database, jobs, "quorate-"+database+"-copy", "")...)
 		if task == "monitor" {
 			forbidden = append(forbidden,
-				authorizationv1.ResourceAttributes{Namespace: database, Verb: "update", Resource: "configmaps", Name: "quorate-" + database},
+				authorizationv1.ResourceAttributes{Namespace: database, Verb: "update", Resource: "configmaps", Name: "quorate-" +
+					database},
 				authorizationv1.ResourceAttributes{Namespace: jobs, Verb: "patch", Resource: "configmaps", Name: "quorate-monitor"})
 		}
 		for _, request := range forbidden {
-			review, err := thief.AuthorizationV1().SelfSubjectAccessReviews().Create(d.t.Context(), &authorizationv1.SelfSubjectAccessReview{
-				Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &request},
-			}, metav1.CreateOptions{})
+			review, err := thief.AuthorizationV1().SelfSubjectAccessReviews().Create(d.t.Context(),
+				&authorizationv1.SelfSubjectAccessReview{
+					Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &request},
+				}, metav1.CreateOptions{})
 			assert.NilError(d.t, err)
 			assert.Check(d.t, !review.Status.Allowed, "%s may %+v", task, request)
 		}
@@ -187,9 +190,10 @@ func writesOfWorkloadsAndRBAC(database string, namespaces ...string) (out []auth
 			"admissionregistration.k8s.io/validatingwebhookconfigurations",
 		} {
 			group, name, _ := strings.Cut(resource, "/")
-			out = append(out, lists.Map([]string{"create", "patch", "update", "delete"}, func(verb string) authorizationv1.ResourceAttributes {
-				return authorizationv1.ResourceAttributes{Namespace: namespace, Verb: verb, Group: group, Resource: name, Name: database}
-			})...)
+			out = append(out, lists.Map([]string{"create", "patch", "update", "delete"},
+				func(verb string) authorizationv1.ResourceAttributes {
+					return authorizationv1.ResourceAttributes{Namespace: namespace, Verb: verb, Group: group, Resource: name, Name: database}
+				})...)
 		}
 	}
 	return out

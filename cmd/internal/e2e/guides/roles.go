@@ -64,6 +64,9 @@ func (g identity) grantMode(t *testing.T, mode, file string) {
 		return
 	}
 	g.grantedFor[mode] = string(topology)
+	if regexp.MustCompile(`(?m)^  (schedules|monitor):`).Match(topology) {
+		g.installSchedules(t, file)
+	}
 	printed, err := subprocess.Output(exec.Command(g.Quorate, "rbac", "--mode", mode, "--group", mode, "-f", file))
 	assert.NilError(t, err)
 	clusters := slices.Collect(maps.Keys(g.Clients))
@@ -81,6 +84,22 @@ func (g identity) grantMode(t *testing.T, mode, file string) {
 			}
 		}
 		role = object
+	}
+}
+
+// installSchedules applies the objects that only an administrator may install.
+func (g identity) installSchedules(t *testing.T, file string) {
+	t.Helper()
+	printed, err := subprocess.Output(exec.Command(g.Quorate, "rbac", "--mode", "schedules", "-f", file))
+	assert.NilError(t, err)
+	for _, section := range regexp.MustCompile(`(?m)^# cluster `).Split(printed, -1)[1:] {
+		heading, objects, _ := strings.Cut(section, "\n")
+		kubectl := exec.Command(os.Getenv("QUORATE_KUBECTL"), "--kubeconfig", g.Kubeconfig, "--context", strings.Fields(heading)[0],
+			"apply",
+			"-f", "-")
+		kubectl.Stdin = strings.NewReader(objects)
+		_, err = subprocess.Output(kubectl)
+		assert.NilError(t, err)
 	}
 }
 
