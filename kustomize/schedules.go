@@ -5,6 +5,7 @@ import (
 	"embed"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -76,6 +77,18 @@ func renderSchedules(files map[string][]byte, dir string, t *regions.Topology, p
 		files[path.Join(dir, schedulesDir, profiles.FileName)] = t.ProfileSource.Definition
 	}
 	return err
+}
+
+// checkNamespaces rejects a component's object in another namespace. Only an overlay without schedules moves it into the database's.
+func checkNamespaces(t *regions.Topology, c regions.Cluster, objects []map[string]any) (errs []error) {
+	allowed := []string{"", c.Namespace, schedules.Namespace(t.Metadata.Name), schedules.ScratchNamespace(t.Metadata.Name)}
+	for _, o := range objects {
+		if namespace, _ := nestedField(o, "metadata", "namespace").(string); t.HasSchedules() && !slices.Contains(allowed, namespace) {
+			errs = append(errs, fmt.Errorf("%v %s is in namespace %q. Remove its metadata.namespace to keep it in the database's",
+				o["kind"], objectName(o), namespace))
+		}
+	}
+	return errs
 }
 
 func newScheduleValues(t *regions.Topology, p profiles.Profile, c regions.Cluster) scheduleValues {

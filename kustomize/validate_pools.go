@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hashicorp/go-multierror"
+	multierror "github.com/hashicorp/go-multierror"
 
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"
@@ -45,6 +45,7 @@ func CheckPools(t *regions.Topology, p profiles.Profile, c regions.Cluster, obje
 			"\"pools\" (with 0 replicas if it should not run in this cluster), or remove it from spec.base", name))
 	}
 	errs = append(errs, checkJobTTL(objects)...)
+	errs = append(errs, checkNamespaces(t, c, objects)...)
 	errs = append(errs, checkAutoscalers(t.Pools(c), objects)...)
 	errs = append(errs, checkWatchedServices(t, objects)...)
 	errs = append(errs, checkFieldTypes(objects)...)

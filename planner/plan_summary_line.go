@@ -70,7 +70,9 @@ func (p *Plan) objectCounts() string {
 func (p *Plan) describeDNSTokens() string {
 	n := 0
 	for _, s := range p.Steps {
-		n += len(s.Payload.Peers)
+		if s.Payload.Hook != HookScheduleTokens {
+			n += len(s.Payload.Peers)
+		}
 	}
 	switch n {
 	case 0:

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/planner/database/leadership"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
+	"quorate.dev/quorate/regions/replicas"
 	"quorate.dev/quorate/regions/schedules"
 )
 
@@ -33,7 +34,7 @@ func (r Switchover) postponeReturn(ps *planState, b *planBuilder) {
 	switch isAway := slices.Contains(LeaderReturnCandidates(ps.Topology, leader), r.Replica); {
 	case ps.Leadership.Replicas == nil: // not queried yet
 	case !ps.Leadership.HasLeader() || ps.Leadership.TakesOver:
-		b.postpone("the leader does not serve, and a Job leaves a failover to the database")
+		b.postpone("the database has no working leader, and a Job does not interfere with a failover")
 	case !isAway:
 		b.postpone("the leader has moved to " + leader.String() + " meanwhile")
 	case regions.HalfRecord(ps.clusterStates, func(c regions.ScheduleControl) bool {
@@ -83,10 +84,10 @@ func (ps *planState) unsettledReason(id regions.ReplicaID, healthyFor time.Durat
 	if state == nil {
 		return id.Cluster + " is unavailable"
 	}
-	switch pod := FindPod(*state, id); {
-	case pod == nil || !pod.IsUp() || pod.ReadySince.IsZero() || ps.Now.Sub(pod.ReadySince) < healthyFor:
-		return id.String() + " has not been ready for " + healthyFor.String()
-	case slices.ContainsFunc(state.Nodes, func(n regions.NodeState) bool { return n.Name == pod.Node && !n.IsSchedulable() }):
+	switch r := replicas.Of(*state, id); {
+	case !r.HasBeenUpSince(ps.Now.Add(-healthyFor)):
+		return id.String() + " must first be ready for " + healthyFor.String()
+	case slices.ContainsFunc(state.Nodes, func(n regions.NodeState) bool { return n.Name == r.Pod.Node && !n.IsSchedulable() }):
 		return "the node of " + id.String() + " is cordoned"
 	}
 	return VolumeAtRiskReason(*state, id)

@@ -95,7 +95,7 @@ func loadRenewedCertificates(ps *planState, b *planBuilder) {
 	}
 	switch {
 	case len(ps.unavailableClusters()) > 0:
-		b.postpone("the CA of every cluster must be known, but " + b.plan.describeUnavailable())
+		b.postpone("cannot check the CA in every cluster: " + b.plan.describeUnavailable())
 	case newCertManagerState(ps).pending:
 		b.postpone("cert-manager has yet to issue a certificate")
 	case isAny(certificates.TrustChanged) || regions.DistributesCertificates(t) && isAny(certificates.DropsCAAfterDistribution):

@@ -33,7 +33,7 @@ func issueScheduleTokens(ps *planState, b *planBuilder) {
 	}
 	noteFailureDrills(b, tasks)
 	if slices.ContainsFunc(ps.clusterStates, func(s regions.ClusterState) bool { return isHidden(s.Schedules) }) {
-		b.addNote("your role cannot read the schedules, so their tokens are not checked. Print it again with `quorate rbac`")
+		b.addNote("your role cannot read the schedules, so their tokens are not checked. Regenerate the role with `quorate rbac`")
 	}
 }
 

@@ -62,6 +62,8 @@ type JobRecord struct {
 	Finished time.Time `json:"finished,omitzero"`
 	Result   JobResult `json:"result,omitempty"`
 	Message  string    `json:"message,omitempty"`
+	// IsUnclaimed means that the Job has given up waiting for a cluster that can do the work. A later Job of the period may still claim it.
+	IsUnclaimed bool `json:"unclaimed,omitempty"`
 }
 
 // JobRecords are a schedule's latest Jobs, newest first.
@@ -70,8 +72,11 @@ type JobRecords []JobRecord
 // maxJobRecords does not count the latest success and the latest failure, which are always kept.
 const maxJobRecords = 5
 
-// With adds a record, or replaces that of the same Job.
+// With adds a record, or replaces that of the same Job, unless only that one is a claim.
 func (r JobRecords) With(record JobRecord) (out JobRecords) {
+	if record.IsUnclaimed && r.Of(record.Job).IsClaim() {
+		return r
+	}
 	seen := map[JobResult]bool{}
 	for i, job := range append(JobRecords{record}, r...) {
 		if (i == 0 || job.Job != record.Job) && (len(out) < maxJobRecords || job.IsConclusive() && !seen[job.Result]) {
@@ -88,6 +93,9 @@ func (r JobRecords) Of(job string) JobRecord {
 	}
 	return JobRecord{}
 }
+
+// IsClaim reports whether a cluster has begun the work.
+func (r JobRecord) IsClaim() bool { return r.Job != "" && !r.IsUnclaimed }
 
 // IsConclusive reports whether the Job has succeeded or failed.
 func (r JobRecord) IsConclusive() bool { return r.Result == JobSucceeded || r.Result == JobFailed }
@@ -136,7 +144,7 @@ func (c *ScheduleControl) UnmarshalJSON(data []byte) error {
 func HalfRecord(states []ClusterState, holds func(ScheduleControl) bool) bool {
 	yes, all := 0, 0
 	for _, s := range states {
-		if s.Stored.Exists {
+		if s.Stored.Database.Installed != "" { // a cluster that is being added has yet to inherit the record
 			all++
 		}
 		if holds(s.Stored.Schedules) {
@@ -144,6 +152,18 @@ func HalfRecord(states []ClusterState, holds func(ScheduleControl) bool) bool {
 		}
 	}
 	return yes > 0 && 2*yes >= all
+}
+
+// ScheduleControlToInherit returns the record for a cluster that is added to the deployment.
+func ScheduleControlToInherit(states []ClusterState) ScheduleControl {
+	out := ScheduleControl{IsRestoredCopy: IsRestoredCopy(states)}
+	for _, s := range states {
+		region := s.Stored.Schedules.ChosenLeaderRegion
+		if region != "" && HalfRecord(states, func(c ScheduleControl) bool { return c.ChosenLeaderRegion == region }) {
+			out.ChosenLeaderRegion = region
+		}
+	}
+	return out
 }
 
 // IsRestoredCopy reports whether the failure drills and the uploads are suspended.

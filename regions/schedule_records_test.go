@@ -17,10 +17,10 @@ import (
 func TestStoredScheduleRecords(t *testing.T) {
 	t.Parallel()
 	const (
-		jobs = `{"formatVersion":"1.0","jobs":[{"job":"quorate-backup-31557600","cluster":"use1","started":"2030-01-01T00:00:00Z",` +
+		jobs = `{"format_version":"1.0","jobs":[{"job":"quorate-backup-31557600","cluster":"use1","started":"2030-01-01T00:00:00Z",` +
 			`"finished":"2030-01-01T00:01:00Z","result":"failed","message":"no primary"}]}`
 		control = `{"controls":[{"restoredCopy":true,"chosenLeaderRegion":"eu","leaderReturns":["2030-01-01T00:00:00Z"]}],` +
-			`"formatVersion":"1.0"}`
+			`"format_version":"1.0"}`
 	)
 	at := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	assertStoredAs(t, jobs, regions.JobRecords{{
@@ -50,4 +50,23 @@ func TestJobRecordsKeepTheLatestSuccessAndFailure(t *testing.T) {
 			Result: regions.JobSkipped})
 	}
 	assert.DeepEqual(t, lists.Map(records, func(r regions.JobRecord) string { return r.Job }), strings.Fields("8 7 6 5 4 bad good"))
+}
+
+func TestUnclaimedFailureDoesNotReplaceAClaim(t *testing.T) {
+	t.Parallel()
+	claim, gaveUp := regions.JobRecord{Job: "1", Cluster: "a"}, regions.JobRecord{Job: "1", Result: regions.JobFailed, IsUnclaimed: true}
+	assert.DeepEqual(t, regions.JobRecords{claim}.With(gaveUp), regions.JobRecords{claim})
+	assert.DeepEqual(t, regions.JobRecords{gaveUp}.With(claim), regions.JobRecords{claim})
+}
+
+func TestAddedClustersInheritTheScheduleControl(t *testing.T) {
+	t.Parallel()
+	control, states := regions.ScheduleControl{IsRestoredCopy: true, ChosenLeaderRegion: "eu"}, make([]regions.ClusterState, 3)
+	for i := range states {
+		states[i].Stored.Exists = true
+	}
+	states[0].Stored.Database.Installed, states[0].Stored.Schedules = "run", control
+	assert.DeepEqual(t, regions.ScheduleControlToInherit(states), control)
+	states[1].Stored.Database.Installed, states[2].Stored.Database.Installed = "run", "run" // the first has missed the record's removal
+	assert.Assert(t, regions.ScheduleControlToInherit(states).IsZero())
 }

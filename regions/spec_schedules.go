@@ -41,9 +41,10 @@ type LeaderSchedule struct {
 // Uploader is a container that stores a file. It gets no cluster credentials.
 type Uploader struct {
 	Image string `yaml:"image" json:"image"` // the container image, with a tag or digest
-	// Command is the program and its arguments. $(NAME) is replaced by an environment variable. Do not put secrets here.
+	// Command is the program and its arguments. $(NAME) is replaced by an environment variable: QUORATE_BACKUP_FILE and
+	// QUORATE_BACKUP_NAME for a backup, and QUORATE_REPORT_DIR and QUORATE_REPORT_NAME for a drill. Do not put secrets here.
 	Command []string `yaml:"command" json:"command"`
-	// Secret is the name of a Secret whose keys become environment variables. Create it in the namespace quorate-NAME-jobs of every
+	// Secret has further environment variables, one for each key. Create it in the namespace quorate-NAME-jobs of every
 	// cluster.
 	Secret string `yaml:"secret,omitempty" json:"secret,omitempty"`
 }
@@ -52,7 +53,7 @@ type Uploader struct {
 type DrillSchedule struct {
 	// Drill is the type: restore, region-loss, zone-loss, replica-loss, partition, dns-loss, api-loss, failover-failback or full-restart.
 	Drill string `yaml:"drill" json:"drill"`
-	// Name tells drills of one type apart: a DNS label of at most 30 characters. Default: the type.
+	// Name distinguishes drills of the same type: a DNS label of at most 30 characters. Default: the type.
 	Name string `yaml:"name,omitempty" json:"name,omitempty"`
 	Cron string `yaml:"cron" json:"cron"` // when it runs, in the syntax of a CronJob
 	// Deadline is the time after which an unfinished Job fails. Default: 6h, plus the drill's duration and observation.
@@ -88,7 +89,7 @@ type DrillSchedule struct {
 	RestoreIn string `yaml:"restore-in,omitempty" json:"restore-in,omitempty"`
 	// RestoreTime is the time that a restore drill restores, or random. Default: the latest state.
 	RestoreTime string `yaml:"restore-time,omitempty" json:"restore-time,omitempty"`
-	// Query has the statements that a restore drill runs on the copy. Do not put secrets here.
+	// Query is the SQL that a restore drill runs on the copy. Do not put secrets here.
 	Query string `yaml:"query,omitempty" json:"query,omitempty"`
 	// QueryDatabase is the database of the query. Default: set by the profile.
 	QueryDatabase string `yaml:"query-database,omitempty" json:"query-database,omitempty"`
@@ -98,13 +99,13 @@ type DrillSchedule struct {
 
 // Monitor runs `quorate monitor` in every cluster, from spec.helperImage.
 type Monitor struct {
-	// PodMonitor adds a PodMonitor, which needs the Prometheus Operator. Default: the pods only have the annotation prometheus.io/scrape.
+	// PodMonitor lets the Prometheus Operator find the monitor. Default: the pods only have the annotation prometheus.io/scrape.
 	PodMonitor *PodMonitor `yaml:"podMonitor,omitempty" json:"podMonitor,omitempty"`
 }
 
 // PodMonitor is how the Prometheus Operator finds the monitor.
 type PodMonitor struct {
-	Labels map[string]string `yaml:"labels,omitempty" json:"labels,omitempty"` // those that your Prometheus selects PodMonitors by
+	Labels map[string]string `yaml:"labels,omitempty" json:"labels,omitempty"` // must match your Prometheus's podMonitorSelector
 }
 
 // HasSchedules reports whether the topology declares schedules or the monitor.

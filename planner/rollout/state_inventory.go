@@ -26,6 +26,9 @@ func (a applyStep) recordInventory(ctx context.Context) error {
 	desired := a.run.Desired[a.step.Cluster]
 	err = a.run.State.Update(ctx, a.step.Cluster, func(r *regions.StateConfigMap) error {
 		r.Inventory = mergeInventory(planner.OwnedObjects(r.Inventory, a.run.plan.Deployment, declared.Namespace, desired), desired)
+		if r.Database.Installed == "" {
+			r.Schedules = regions.ScheduleControlToInherit(v.sortedStates())
+		}
 		r.Schedules.IsRestoredCopy = r.Schedules.IsRestoredCopy || a.run.Topology.HasSchedules() && a.run.plan.RestoresCopy()
 		r.Database.Slots, r.Database.Zone = a.run.Slots, a.run.Topology.Spec.DNS.Zone
 		r.NonVoting, r.StaleConfig = regions.NonVotingPoolsOf(a.run.Topology), r.StaleConfig.StillRunning(v.states[a.step.Cluster])

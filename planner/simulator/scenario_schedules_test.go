@@ -94,7 +94,7 @@ func TestScheduledRenewalLoadsCertManagersCertificatesButNoNewCA(t *testing.T) {
 			assert.Equal(f.t, f.runRenewalJobs(w, "idle", "east"), 0)
 
 			f.advanceTime(f.t.(*testing.T), time.Hour)
-			f.mutateLocked(func() { assert.Check(f.t, f.reissueCertificates("west", f.clusters["west"].issuerCA)) })
+			f.mutateLocked(func() { assert.Check(f.t, f.reissueCertificates("west", nil)) })
 			assert.Assert(f.t, f.runRenewalJobs(w, "renewed", "east") > 0)
 			assert.Assert(f.t, f.prepareCertManagerApply(w, "apply").plan.Empty())
 

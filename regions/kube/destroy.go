@@ -84,7 +84,7 @@ func (r objectRemover) removeNamespace(ctx context.Context, name string, findRem
 	}
 	if others := slices.DeleteFunc(fieldManagerNames(live), func(m string) bool {
 		return m == ManagerQuorate
-	}); len(others) > 0 || len(live.GetManagedFields()) == 0 {
+	}); (len(others) > 0 || len(live.GetManagedFields()) == 0) && !isFromAdministrator(live, t.ref) {
 		return "the namespace has field managers other than quorate: " + cmp.Or(strings.Join(others, ", "), "unknown"), nil
 	}
 	remaining, err := findRemaining(ctx, name)

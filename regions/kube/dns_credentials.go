@@ -46,7 +46,7 @@ func (n tokenMetadata) withTokenClaims(token []byte) tokenMetadata {
 func (n tokenMetadata) renewalReason(endpoint Endpoint, now time.Time) string {
 	remaining := n.Expires.Sub(now)
 	switch {
-	case n.Endpoint != endpoint.digest():
+	case endpoint.Server != "" && n.Endpoint != endpoint.digest(): // a Job or a monitor does not know the addresses
 		return "the cluster's API server address or CA certificate has changed since the credentials were issued"
 	case remaining <= 0:
 		return "expired " + n.Expires.UTC().Format(time.RFC3339)

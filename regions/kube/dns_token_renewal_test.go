@@ -173,13 +173,12 @@ func (r *renewalFixture) mustRenewDueTokens(t *testing.T) {
 	}
 }
 
-// Each Job is a new process, which has only the mounted Secret. The provider caps tokens at 24 hours, the renewal runs as rarely as a
-// topology may declare, and every third Job is missed.
+// The schedules use the renewer of the DNS servers. Each Job is a new process, which has only the mounted Secret. The provider caps tokens
+// at 24 hours, the renewal runs as rarely as a topology may declare, and every third Job is missed.
 func TestTaskTokensLastFiveYears(t *testing.T) {
 	t.Parallel()
 	r := newRenewalFixture(t)
 	r.now = r.now.Add(80 * oneDay) // the fixture's first token lasts 90
-	r.scope.Task, r.scope.Namespaces = "backup", map[string]string{"euw1": "bank"}
 	const interval = 6 * time.Hour
 	for i, end := 0, r.now.Add(5*366*oneDay); r.now.Before(end); i, r.now = i+1, r.now.Add(interval) {
 		token, metadata := r.storedToken(t)

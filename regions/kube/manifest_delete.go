@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // Delete deletes an object that is no longer in the overlay, with background propagation. It reads the object first and uses its UID and
@@ -38,7 +39,8 @@ func (w objectWriter) DeleteForDeployment(ctx context.Context, ref regions.Objec
 		if live == nil || live.GetDeletionTimestamp() != nil {
 			return nil
 		}
-		if managers := fieldManagerNames(live); !slices.Contains(managers, ManagerQuorate) && !slices.Contains(managers, managerDNSServer) {
+		managers := fieldManagerNames(live)
+		if !slices.Contains(managers, ManagerQuorate) && !slices.Contains(managers, managerDNSServer) && !isFromAdministrator(live, ref) {
 			return &NotManagedError{Cluster: w.name, Object: t.ref, Managers: managers}
 		}
 		if instance := labelledDeployment(live); deployment != "" && instance != "" && instance != deployment {
@@ -46,6 +48,13 @@ func (w objectWriter) DeleteForDeployment(ctx context.Context, ref regions.Objec
 		}
 		return w.deleteIfUnchanged(ctx, t, live)
 	})
+}
+
+// isFromAdministrator reports whether a user has applied the object from the output of `quorate rbac --mode schedules`.
+func isFromAdministrator(live *unstructured.Unstructured, ref regions.ObjectRef) bool {
+	deployment := labelledDeployment(live)
+	return (schedules.NeedsAdministrator(deployment, ref) || schedules.IsNamespace(deployment, ref)) &&
+		!slices.ContainsFunc(fieldManagerNames(live), isGitOpsManager)
 }
 
 // labelledDeployment returns the deployment that an object's labels name, or "". Argo CD's label tracking overwrites the instance label

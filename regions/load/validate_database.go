@@ -75,7 +75,7 @@ func databaseCodeDocs() []CodeDoc {
 		{CodeEndpointNotServed, regions.SeverityWarning, "a patch or component keeps the connection string of spec.endpoints from working"},
 		{CodeInvalidSchedule, regions.SeverityError, "a schedule or the monitor is incomplete, or cannot work with this topology"},
 		{codeDoubtfulSchedule, regions.SeverityWarning,
-			"spec.schedules omits the backups of spec.archive, or repeats a drill within an hour"},
+			"spec.schedules omits the backups, or a drill probably cannot work as intended"},
 		{codeInvalidThreads, regions.SeverityError, "the proxies cannot have that number of threads"},
 		{codeEndpointNamespaces, regions.SeverityError, "spec.endpoints requires the same namespace in all clusters"},
 	}

@@ -1,8 +1,10 @@
 package load
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,14 +28,12 @@ const (
 )
 
 // passwordPattern matches password=VALUE, a bearer token and a URL's credentials, unless the value is a variable.
-var passwordPattern = regexp.MustCompile(`(?i)(password=|bearer )["']?[^$"'\s]|://[^$\s/@][^\s/@]*@`)
+var passwordPattern = regexp.MustCompile(`(?i)(password=|bearer )["']?[^$"'\s]|(https?://|://[^\s/@:]*:)[^$\s/@][^\s/@]*@`)
 
 type scheduleValidator struct{ validator }
 
 func (c scheduleValidator) validate() {
-	if _, isListed := c.positions["spec.monitor"]; isListed && c.t.Spec.Monitor == nil {
-		c.errorf("spec.monitor", CodeInvalidSchedule, "write `monitor: {}`, or remove the field", "spec.monitor has no value")
-	}
+	c.rejectEmptyFields()
 	if !c.t.HasSchedules() {
 		return
 	}
@@ -43,9 +43,15 @@ func (c scheduleValidator) validate() {
 	}
 	if limit := validation.DNS1123LabelMaxLength - len(schedules.Namespace("")); len(c.t.Metadata.Name) > limit {
 		c.errorf("metadata.name", codeNameTooLong, fmt.Sprintf("use at most %d characters", limit),
-			"the namespace of the schedules would have too long a name")
+			"the name is too long for the schedules' namespace, quorate-NAME-jobs")
 	}
+	contexts := map[string]bool{}
 	for _, cluster := range c.t.OrderedClusters() {
+		if contexts[cluster.Context] {
+			c.errorf("spec.regions", CodeInvalidSchedule, "give each cluster its own Kubernetes cluster, or remove schedules and monitor",
+				"two clusters use context %q, so their schedules would overwrite each other", truncateForMessage(cluster.Context))
+		}
+		contexts[cluster.Context] = true
 		if schedules.IsNamespace(c.t.Metadata.Name, regions.ObjectRef{APIVersion: "v1", Kind: "Namespace", Name: cluster.Namespace}) {
 			c.errorf("spec.namespace", CodeInvalidSchedule, "choose another namespace", "the schedules need namespace %s for themselves",
 				cluster.Namespace)
@@ -57,6 +63,24 @@ func (c scheduleValidator) validate() {
 		c.validateBackup(s.Backup)
 		c.validateLeader(s.Leader)
 		c.validateDrills(s.Drills)
+	}
+}
+
+// rejectEmptyFields finds the fields that a user has listed to enable them, but that are off without a value.
+func (c scheduleValidator) rejectEmptyFields() {
+	s := cmp.Or(c.t.Spec.Schedules, &regions.Schedules{})
+	for _, field := range []struct {
+		path, example string
+		isEmpty       bool
+	}{
+		{"spec.monitor", "{}", c.t.Spec.Monitor == nil},
+		{"spec.monitor.podMonitor", "{}", cmp.Or(c.t.Spec.Monitor, &regions.Monitor{}).PodMonitor == nil},
+		{"spec.schedules.renewal", `{cron: "@hourly"}`, s.Renewal == nil},
+		{"spec.schedules.backup", `{cron: "@daily"}`, s.Backup == nil},
+	} {
+		if _, isListed := c.positions[field.path]; isListed && field.isEmpty {
+			c.errorf(field.path, CodeInvalidSchedule, "set it to "+field.example+", or remove the field", "%s has no value", field.path)
+		}
 	}
 }
 
@@ -83,7 +107,8 @@ func (c scheduleValidator) validateRenewal(r *regions.Schedule) {
 	}
 	isValid := c.validateCron(path, r.Cron)
 	if _, longest := regions.CronIntervals(r.Cron); isValid && longest > maxRenewalInterval {
-		c.errorf(path+".cron", CodeInvalidSchedule, fmt.Sprintf("use %q; a Job replaces only what is due", schedules.DefaultRenewalCron),
+		c.errorf(path+".cron", CodeInvalidSchedule,
+			fmt.Sprintf("use %q; frequent Jobs are harmless, because they renew only what is due", schedules.DefaultRenewalCron),
 			"the renewal must run at least every six hours, because some providers limit tokens to 24 hours")
 	}
 }
@@ -140,18 +165,40 @@ func (c scheduleValidator) validateDrills(drills []regions.DrillSchedule) {
 				fmt.Sprintf("use at most %d lower-case letters, digits and hyphens", maxDrillNameLength),
 				"%q is not a valid name for a drill", truncateForMessage(d.Name))
 		case seen[name]:
-			c.errorf(path, CodeInvalidSchedule, "give each its own name", "two drills are named %q", truncateForMessage(name))
+			c.errorf(path, CodeInvalidSchedule, "set a different name on each drill", "two drills are named %q", truncateForMessage(name))
 		}
 		seen[name] = true
 		isValid := c.validateCron(path, d.Cron)
 		if shortest, _ := regions.CronIntervals(d.Cron); isValid && shortest < time.Hour {
-			c.warnf(path+".cron", codeDoubtfulSchedule, "for one drill, name a single minute, such as 0",
+			c.warnf(path+".cron", codeDoubtfulSchedule, "put a single value, such as 0, in the minute field",
 				"%q starts a drill several times an hour", d.Cron)
 		}
 		c.validateOptionalDuration(path+".deadline", d.Deadline, time.Minute)
 		c.validateUploader(path+".uploader", d.Uploader)
 		c.rejectPasswords(path+".probe", d.Probe)
+		if slices.ContainsFunc(d.Probe, func(probe string) bool { return strings.HasPrefix(probe, "exec:") }) {
+			c.warnf(path+".probe", codeDoubtfulSchedule, "use pod:COMMAND, unless spec.helperImage has the program",
+				"an exec: probe runs in the Job's pod, and quorate's image has no shell")
+		}
 		c.rejectBackupCommand(path, d)
+		if isValid && d.Drill != schedules.RestoreDrill {
+			c.checkWithinWindows(path+".cron", d.Cron)
+		}
+	}
+}
+
+// checkWithinWindows tries the first runs of each season, because daylight saving time can move a window.
+func (c scheduleValidator) checkWithinWindows(path, when string) {
+	for month := time.January; month <= time.December; month += 3 {
+		at := time.Date(2030, month, 1, 0, 0, 0, 0, time.UTC)
+		for range 10 {
+			at = regions.NextCronTime(when, c.t.Spec.Schedules.TimeZone, at)
+			if !at.IsZero() && !c.t.Spec.Rollout.NextWindowStart(at).IsZero() {
+				c.errorf(path, CodeInvalidSchedule, "start the drill inside a window, and compare the time zones",
+					"%q starts the drill outside rollout.windows, for example on a %s", when, at.Format("Monday at 15:04 UTC"))
+				return
+			}
+		}
 	}
 }
 

@@ -143,6 +143,11 @@ func (r Replica) IsReady() bool { return r.Process == Unreachable || r.Process =
 // IsUp reports whether the replica is ready, and reachable by its DNS name.
 func (r Replica) IsUp() bool { return r.Process == Up }
 
+// HasBeenUpSince is false if the pod does not show when it became ready.
+func (r Replica) HasBeenUpSince(at time.Time) bool {
+	return r.IsUp() && !r.Pod.ReadySince.IsZero() && !r.Pod.ReadySince.After(at)
+}
+
 // RunsDatabase reports whether the database container of a live pod is running, whatever the other containers do.
 func (r Replica) RunsDatabase() bool {
 	return r.IsRunning() || r.IsLive() && r.Pod.Container == regions.ContainerRunning

@@ -82,7 +82,7 @@ func healthIn(s regions.ClusterState, name string, all []regions.ClusterState, n
 	h, task := Health{Name: name, State: OK}, s.Schedules.Task(name)
 	switch {
 	case s.Schedules.Forbidden:
-		return h.with(Unknown, "your RBAC role may not read it in "+s.Cluster)
+		return h.with(Unknown, "your RBAC role does not allow reading it in "+s.Cluster)
 	case task == nil, task.Cron == "" && name != Monitor:
 		return h.with(Stopped, "it is not installed in "+s.Cluster+"; run `quorate apply`")
 	case task.NotReady != "":
@@ -119,7 +119,7 @@ func (h Health) judgeJobs(task *regions.TaskState, jobs regions.JobRecords, now 
 		return h.with(Stopped, "no Job has reported since one was due at "+due.Format(time.RFC3339))
 	case verdict.Result == regions.JobFailed:
 		return h.with(Failing, describeJob(verdict)+" failed: "+texts.SafeLine(verdict.Message))
-	case h.Skipped != "" && h.isOverdue(task, last):
+	case last.Result == regions.JobSkipped && h.isOverdue(task, last):
 		return h.with(Stopped, "its Jobs keep being skipped: "+h.Skipped)
 	}
 	return h
@@ -149,7 +149,9 @@ func jobsEverywhere(name string, states []regions.ClusterState) (out regions.Job
 	}
 	// A cluster may have missed the result of a Job, or may hold the claim of one that has lost the election.
 	return lists.Filter(out, func(j regions.JobRecord) bool {
-		return j.Result != "" || !slices.ContainsFunc(out, func(o regions.JobRecord) bool { return o.Job == j.Job && o.Result != "" })
+		return !slices.ContainsFunc(out, func(o regions.JobRecord) bool {
+			return o.Job == j.Job && o.IsClaim() && (j.IsUnclaimed || j.Result == "" && o.Result != "")
+		})
 	})
 }
 
@@ -163,8 +165,16 @@ func latest(jobs regions.JobRecords, matches func(regions.JobRecord) bool) regio
 // IsDrillRunning reports whether a scheduled drill has started and may not have finished.
 func IsDrillRunning(t *regions.Topology, states []regions.ClusterState, now time.Time) bool {
 	return slices.ContainsFunc(Names(t, states), func(name string) bool {
-		last := latest(jobsEverywhere(name, states), func(regions.JobRecord) bool { return true })
-		return strings.HasPrefix(name, DrillPrefix) && last.Job != "" && last.Result == "" && now.Before(last.Started.Add(longDeadline))
+		return strings.HasPrefix(name, DrillPrefix) && IsRunning(name, states, now)
+	})
+}
+
+// IsRunning reports whether the task's latest Job has started and may not have finished.
+func IsRunning(name string, states []regions.ClusterState, now time.Time) bool {
+	last := latest(jobsEverywhere(name, states), regions.JobRecord.IsClaim)
+	return last.Job != "" && last.Result == "" && slices.ContainsFunc(states, func(s regions.ClusterState) bool {
+		task := s.Schedules.Task(name)
+		return task != nil && now.Before(last.Started.Add(task.Deadline))
 	})
 }
 

@@ -49,6 +49,8 @@ spec.synchronousStandbys: {to: 2, with: *postgres, later: free}
 spec.evictionWebhook: {to: &webhook {image: "registry.example.com/quorate:v0.1.0"}, later: free}
 spec.evictionWebhook.image: {to: "registry.example.com/quorate:v0.2.0", with: {spec.evictionWebhook: *webhook}, later: free}
 spec.evictionWebhook.failurePolicy: {to: Ignore, with: {spec.evictionWebhook: *webhook}, later: free}
+spec.monitor: {to: {podMonitor: {labels: {release: prometheus}}}, with: &helper {spec.helperImage: "registry.example.com/quorate:v0.1.0"}, later: free}
+spec.schedules: {to: {renewal: {cron: "17 * * * *"}}, with: *helper, later: free}
 spec.logicalReplication: {to: enabled, with: *postgres, later: restarts}
 spec.archive: {to: &archive {secret: shop-archive, retentionDays: 14, repository: {type: s3, path: /shop}}, with: *postgres, later: restarts}
 spec.archive.repository: {to: {type: s3, path: /other}, with: &archived {<<: *postgres, spec.archive: *archive}, later: free}

@@ -56,13 +56,13 @@ func TestDrillFilesKeepTheirFieldNames(t *testing.T) {
 	} {
 		assert.Check(t, cmp.Equal(flags.Lookup(flag).Value.String(), want), flag)
 	}
-	_, err = parseDrillFile([]byte("{drill: zone-loss, duration: 1h}"), flags)
-	assert.ErrorContains(t, err, `equivalent of --duration is the field "lasts"`)
+	_, err = parseDrillFile([]byte("{drill: zone-loss, max-lost-writes: 1, writes-lost: 2}"), flags)
+	assert.ErrorContains(t, err, `"writes-lost"`)
 }
 
 // A new flag of `drill run` needs a field in regions.DrillSchedule, or an entry here.
 func TestScheduledDrillsHaveTheFlagsAsFields(t *testing.T) {
-	fields := []string{"auto-approve", "dry-run", "help", "report"}
+	fields := []string{"assume-safe", "auto-approve", "dry-run", "notify-command", "report", "run-backup-command"}
 	for field := range reflect.TypeFor[regions.DrillSchedule]().Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
 		if !slices.Contains([]string{"drill", "name", "cron", "deadline", "uploader"}, name) {

@@ -17,7 +17,7 @@ func commandsExemptFromDryRun() map[string]string {
 		"drill list": reads, "drill report": reads, "job": "its schedule says what it does",
 		"history": reads, "lock": reads, "plan": files, "preflight": "it removes the pod with which it looks at the network",
 		"probe listen": reads, "probe reach": reads, "rehearse": reads, "sql": "people say what it does", "status": reads,
-		"terraform check": reads, "terraform external": reads, "validate": reads, "monitor": reads, "eviction-webhook": reads,
+		"terraform check": reads, "terraform external": reads, "validate": reads, "eviction-webhook": reads,
 		"monitor rules": prints, "completion": prints, "man": prints, "rbac": prints, "schema": prints,
 		"backup create": "it changes no data, and removes its helper pod", "backup verify": "it removes its scratch namespace",
 		"explain": prints, "logs": reads, "support-bundle": files,

@@ -23,7 +23,7 @@ var (
 		`sidecars\.\w+\.image|dns\.(zone|publish\.serve\.inCluster\.(image|forwarder))|` +
 		`regions\.(name|clusters\.(name|replicas|replicaIDBase|zones|podCIDRs|dnsServers)))$`)
 	// optInFields are off if omitted, for the reasons in docs/guides/planning.md.
-	optInFields = regexp.MustCompile(`^\.(evictionWebhook|podSecurity)\b`)
+	optInFields = regexp.MustCompile(`^\.(evictionWebhook|monitor|schedules|podSecurity)\b`)
 	// tuningFields add features, or tune performance. Do not list a field that protects data or access: change its default.
 	tuningFields = regexp.MustCompile(`^\.(databases|roles|endpoints\.(image|threads)|sidecars\.\w+\.storage|preferredLeaderRegions|` +
 		`rollout\.order|parameters\.(shared_buffers|effective_cache_size|maintenance_work_mem|(min|max)_wal_size))\b`)

@@ -34,6 +34,7 @@ type jobCmd struct {
 // jobWork is what a schedule does in the one cluster that wins a period.
 type jobWork struct {
 	isEligible session.Eligibility
+	needs      string // what isEligible requires of a cluster
 	run        func(context.Context, session.Election) error
 }
 
@@ -59,7 +60,7 @@ func jobCommand(a *app) *cobra.Command {
 	}
 	c.addPodFlags(cmd.Flags())
 	cmd.Flags().StringVar(&c.helperImage, "helper-image", "", "quorate `image` for the temporary pods of a backup")
-	cmd.Flags().StringVar(&c.stage, "stage", "", "with an uploader, the `part` before it (run) or after it (record)")
+	cmd.Flags().StringVar(&c.stage, "stage", "", "with an uploader, the `stage` to run: run (before the upload) or record (after it)")
 	return cmd
 }
 
@@ -126,7 +127,11 @@ func (c *jobCmd) runIfElected(ctx context.Context, work jobWork) error {
 	if err != nil || election.Record.Job == "" {
 		return err
 	}
-	if err = c.checkReady(election.Observed); err == nil {
+	switch err = c.checkReady(election.Observed); {
+	case election.Record.IsUnclaimed:
+		err = withFallbackHint(errors.New("no Job has started in a cluster that "+work.needs),
+			"check `quorate status`, and the Job's pod in each cluster")
+	case err == nil:
 		err = work.run(ctx, election)
 	}
 	outcome := jobOutcome{Record: election.Record, Clusters: election.Clusters.ClusterNames()}.with(err)
@@ -143,7 +148,16 @@ func (c *jobCmd) checkReady(observed []planner.Observation) error {
 		task := s.Schedules.Task(c.session.Job.Task)
 		return task != nil && task.IsSuspendedByRestore
 	}
+	var suspendedIn []string
+	for _, s := range states {
+		if task := s.Schedules.Task(c.session.Job.Task); task != nil && task.Suspended {
+			suspendedIn = append(suspendedIn, s.Cluster)
+		}
+	}
 	switch {
+	// If this cluster's own CronJob is suspended, a user has started the Job.
+	case strings.HasPrefix(c.session.Job.Task, schedules.DrillPrefix) && len(suspendedIn) > 0 && !slices.Contains(suspendedIn, c.cluster):
+		return postponedError("the drill's CronJob in " + suspendedIn[0] + " is suspended")
 	case !slices.ContainsFunc(states, func(s regions.ClusterState) bool { return s.Stored.Database.Installed != "" }):
 		return postponedError("the installation has not finished")
 	case slices.ContainsFunc(states, func(s regions.ClusterState) bool {

@@ -17,13 +17,14 @@ import (
 	"quorate.dev/quorate/regions/schedules"
 )
 
-const errNoAgreedTopology = postponedError("no majority of the clusters has recorded the same topology")
+const errNoAgreedTopology = postponedError("the same topology is not recorded in a majority of clusters")
 
 func (c *jobCmd) backupWork() jobWork {
 	return jobWork{
 		isEligible: func(ctx context.Context, w *session.Clusters, observed []planner.Observation) bool {
 			return w.HasOwnBackupSource(ctx, observed)
 		},
+		needs: "has the primary or, for a snapshot, a healthy member",
 		run: func(ctx context.Context, _ session.Election) error {
 			if c.stage == "" {
 				return runNested(ctx, backupCreateCommand(c.app), nil)
@@ -48,6 +49,7 @@ func (c *jobCmd) drillWork(ctx context.Context, args []string) (jobWork, error) 
 		isEligible: func(_ context.Context, w *session.Clusters, _ []planner.Observation) bool {
 			return w.Topology.RegionOf(c.cluster) != o.target || len(w.Topology.Spec.Regions) == 1
 		},
+		needs: "is outside the target region",
 		run: func(ctx context.Context, e session.Election) error {
 			if err := c.checkFailureDrillMayStart(e); err != nil {
 				return err
@@ -83,6 +85,7 @@ func (c *jobCmd) restoreDrillWork(o drillOptions) jobWork {
 			}
 			return canRestore(c.cluster) && (preferred == c.cluster || !canRestore(preferred))
 		},
+		needs: "has members and matches restore-in",
 		run: func(ctx context.Context, _ session.Election) error {
 			c.beginDrillReport()
 			return drillCmd{c.app}.runRestoreDrill(ctx, o)

@@ -54,7 +54,8 @@ func resumeCommand(a *app) *cobra.Command {
 			return c.setPaused(cmd.Context(), false)
 		},
 	}
-	cmd.Flags().BoolVar(&onlySchedules, "schedules", false, "instead, start the failure drills and uploads that a restore has suspended")
+	cmd.Flags().BoolVar(&onlySchedules, "schedules", false,
+		"resume the failure drills and uploads that a restore suspended, instead of paused runs")
 	addDryRunFlag(cmd, a)
 	return cmd
 }

@@ -48,8 +48,8 @@ func rbacCommand(a *app) *cobra.Command {
 			"    restore-drill drill run restore (cluster-wide, like backup-verify)\n" +
 			"    restore-drill-in-namespace\n                  drill run restore --in-deployment-namespace\n" +
 			"    profile-test  profile test (cluster-wide, including all Secrets)\n" +
-			"    schedules     no command and no subject: the namespaces and cluster-scoped objects of\n" +
-			"                  spec.schedules and spec.monitor, which the mode apply may not write\n" +
+			"    schedules     prints the schedules' namespaces and cluster-scoped objects,\n" +
+			"                  for an administrator to apply before the other modes\n" +
 			"    restore       backup restore, recover (includes the modes apply and volumes)\n\n" +
 			"Grant the mode volumes in addition to apply or destroy-data, to retain and delete the PVs of " +
 			"removed replicas. It allows changing every PersistentVolume in the cluster, so only restore, backup-verify, profile-test " +

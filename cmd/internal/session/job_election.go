@@ -16,10 +16,11 @@ import (
 	"quorate.dev/quorate/planner/safety"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 const (
-	// electionTimeout outlasts a failover. If no cluster is eligible by then, any one claims the period, and records why its work fails.
+	// electionTimeout outlasts a failover. If no cluster has claimed the period by then, the Job records a failure.
 	electionTimeout  = 3 * time.Minute
 	electionInterval = 10 * time.Second
 )
@@ -29,7 +30,7 @@ type Eligibility func(ctx context.Context, w *Clusters, observed []planner.Obser
 
 // Election is the outcome of [Session.ElectCluster].
 type Election struct {
-	// Record is zero unless this cluster has won.
+	// Record is zero unless this cluster has won, or has given up waiting.
 	Record regions.JobRecord
 	// Clusters and Observed are the last read before the claim.
 	Clusters *Clusters
@@ -51,11 +52,18 @@ func (s *Session) ElectCluster(ctx context.Context, isEligible Eligibility) (e E
 			s.printProgress(reason)
 			return true, nil
 		}
-		if s.Now().Before(deadline) && !isEligible(ctx, e.Clusters, e.Observed) {
+		switch {
+		case isEligible(ctx, e.Clusters, e.Observed):
+			e.Record, err = s.claimPeriod(ctx, e.Clusters, e.Observed)
+		case s.Now().Before(deadline):
 			waiting()
 			return false, nil
+		case schedules.IsRunning(s.Job.Task, planner.ReachableStates(e.Observed), s.Now()):
+			s.printProgress("the Job of an earlier period is still running")
+		default:
+			e.Record = s.NewJobRecord()
+			e.Record.IsUnclaimed = true
 		}
-		e.Record, err = s.claimPeriod(ctx, e.Clusters, e.Observed)
 		return true, err
 	})
 	return e, err
@@ -83,7 +91,7 @@ func (w *Clusters) ReasonIfInactive(observed []planner.Observation) string {
 
 // isTaken is false for this cluster's own unsuccessful attempt, which the Job's next pod repeats.
 func (j *Job) isTaken(r regions.JobRecord) bool {
-	return r.Job != "" && (r.Cluster != j.Cluster || r.Result == regions.JobSucceeded)
+	return r.IsClaim() && (r.Cluster != j.Cluster || r.Result == regions.JobSucceeded)
 }
 
 func (s *Session) claimPeriod(ctx context.Context, w *Clusters, observed []planner.Observation) (regions.JobRecord, error) {

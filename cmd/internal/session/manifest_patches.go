@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/go-multierror"
+	multierror "github.com/hashicorp/go-multierror"
 
 	"quorate.dev/quorate/cmd/internal/confinedfs"
 	"quorate.dev/quorate/cmd/internal/failure"
@@ -144,6 +144,12 @@ func (e patchOperationError) Error() string { return e.message }
 
 // explainFailure replaces kustomize's error about a JSON patch. objects are the cluster's, without the addition.
 func (a *patchChecker) explainFailure(cluster string, addition regions.Customization, objects []map[string]any, err error) error {
+	if addition.Component != "" && strings.Contains(err.Error(), "namespace transformation produces ID conflict") {
+		return patchOperationError{
+			"cluster " + cluster + ": the component moves the objects of several namespaces, such as the schedules', into one",
+			"remove the field namespace from its kustomization.yaml; its own objects are placed in the database's namespace anyway",
+		}
+	}
 	for _, o := range a.Rendering.Overlays {
 		if o.Cluster != cluster || !jsonPatchErrorPattern.MatchString(err.Error()) {
 			continue

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/load"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // PrepareRollback observes the clusters against an earlier run's topology. If run is empty, it picks the latest successful run with
@@ -82,6 +85,9 @@ func (s *Session) buildPreviousDeployment(current *Clusters, target regions.Roll
 	if err != nil {
 		return nil, fmt.Errorf("cannot load the topology of run %s: %w", target.To.ID, err)
 	}
+	for cluster, objects := range d.Desired {
+		d.Desired[cluster] = withCurrentJobs(objects, current.Desired[cluster], schedules.Namespace(current.Topology.Metadata.Name))
+	}
 	d.ReplicaChanges = describeReplicaChanges(parsed.Topology, regions.WithoutRemovedClusters(current.Topology))
 	d.contextOverrides = map[string]string{} // clusters added since that run are removed
 	for _, c := range current.Topology.OrderedClusters() {
@@ -102,6 +108,19 @@ func keepSchedules(previous, current *regions.Topology) error {
 			"restore the other values in the topology file, and run `quorate apply`")
 	}
 	return nil
+}
+
+// withCurrentJobs keeps the current patches on the objects in the schedules' namespace, because their pods may not start without them.
+// The roles follow the previous topology.
+func withCurrentJobs(previous, current []map[string]any, namespace string) []map[string]any {
+	return lists.Map(previous, func(object map[string]any) map[string]any {
+		ref := planner.RefOf(object)
+		at := slices.IndexFunc(current, func(o map[string]any) bool { return planner.RefOf(o) == ref })
+		if at < 0 || ref.Namespace != namespace || strings.HasPrefix(ref.Kind, "Role") {
+			return object
+		}
+		return current[at]
+	})
 }
 
 // describeReplicaChanges returns the previous replica counts that differ from the current ones, in the syntax of `quorate scale`.

@@ -18,7 +18,7 @@ const declaredSchedules = `  helperImage: registry.example.com/quorate:2
   monitor: {}
   schedules:
     renewal: {cron: "@hourly"}
-    drills: [{drill: replica-loss, lose: use1/bank-0, cron: "@weekly"}]
+    drills: [{drill: replica-loss, lose: e1/shop-0, cron: "@weekly"}]
 `
 
 func withSchedules(text string) string {
@@ -37,7 +37,8 @@ func TestRecordedTopologyOmitsTheSchedules(t *testing.T) {
 
 func TestRollbackKeepsTheSchedules(t *testing.T) {
 	t.Parallel()
-	current, err := buildDeployment(t, withSchedules(patchedTopologyYAML))
+	const patch = "  patches: [{target: {kind: CronJob}, patch: '[{op: add, path: /spec/failedJobsHistoryLimit, value: 9}]'}]\n"
+	current, err := buildDeployment(t, withSchedules(patchedTopologyYAML)+patch)
 	assert.NilError(t, err)
 	previous, err := buildDeployment(t, patchedTopologyYAML)
 	assert.NilError(t, err)
@@ -46,7 +47,7 @@ func TestRollbackKeepsTheSchedules(t *testing.T) {
 		To:   regions.KnownRun{RunRecord: regions.RunRecord{ID: "r1", StatefulSetsDigest: planner.StatefulSetsDigest(previous.Desired)}},
 	})
 	assert.NilError(t, err)
-	assert.Assert(t, len(current.Desired["use1"]) > len(previous.Desired["use1"]))
+	assert.Assert(t, len(current.Desired["e1"]) > len(previous.Desired["e1"]))
 	assert.DeepEqual(t, rollback.Desired, current.Desired)
 }
 

@@ -9,7 +9,9 @@ import (
 
 	"gotest.tools/v3/assert"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 func newTopology() *regions.Topology {
@@ -130,5 +132,25 @@ func TestEveryObservedTokenHasAComponent(t *testing.T) {
 		assert.Assert(t, server != nil && c.isEnabled(newTopology()), "add %s to this file's topology and states", c.kind)
 		found[fmt.Sprintf("%p", server)] = true
 	}
-	assert.Equal(t, len(found), countCredentialFields(reflect.TypeFor[regions.ClusterState]()))
+	const ofTasks = 1 // see TestTokensOfTasks
+	assert.Equal(t, len(found)+ofTasks, countCredentialFields(reflect.TypeFor[regions.ClusterState]()))
+}
+
+func TestTokensOfTasks(t *testing.T) {
+	t.Parallel()
+	topology, states := newTopology(), newStates()
+	topology.Spec.Monitor = &regions.Monitor{} // which implies the renewal
+	from, to := states[0].Cluster, states[1].Cluster
+	states[0].Schedules = &regions.SchedulesState{Tasks: []regions.TaskState{
+		{Name: schedules.Monitor, Credentials: []regions.Credential{{Cluster: to, Account: "uid"}}},
+	}}
+	for account, want := range map[string]Action{"uid": Kept, "recreated": Due, "": NotInstalled} {
+		states[1].Schedules = &regions.SchedulesState{Accounts: map[string]string{schedules.PeerAccount(schedules.Monitor, from): account}}
+		got := lists.Filter(List(topology, states, false),
+			func(k Token) bool { return k.Kind.Task() != "" && k.Cluster == from && k.Target == to })
+		assert.DeepEqual(t, got, []Token{
+			{Kind: "schedule/monitor", Cluster: from, Target: to, Action: want},
+			{Kind: "schedule/renewal", Cluster: from, Target: to, Action: NotInstalled},
+		})
+	}
 }

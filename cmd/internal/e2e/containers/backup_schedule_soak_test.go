@@ -119,6 +119,7 @@ func TestScheduledBackups(t *testing.T) {
 	d := scheduled{admin}
 	t.Cleanup(d.removeSchedules)
 	for _, cluster := range clusterNames {
+		d.mustKubectl(cluster, "create", "namespace", "quorate-vault-ca")
 		d.mustKubectl(cluster, "apply", "-f", d.writeScratchFile(d.expectExit(0, "rbac", "--mode", "schedules", "--cluster",
 			cluster).Stdout))
 		d.inJobs(cluster, "create", "secret", "generic", "store",
@@ -179,6 +180,9 @@ func TestScheduledBackups(t *testing.T) {
 	operator.mustApply()
 	d.expectRevoked(stolen)
 	operator.expectEmptyPlan()
+
+	d.mustRunAndLog("destroy", "--delete-data", "vault", "--auto-approve")
+	assert.Assert(t, !strings.Contains(d.mustKubectl("us1", "get", "clusterroles,clusterrolebindings", "-o", "name"), d.jobsNamespace()))
 }
 
 func (d *etcdDeployment) loadUploaderImage(store objectStore) {

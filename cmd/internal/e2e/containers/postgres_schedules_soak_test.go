@@ -93,11 +93,17 @@ func TestPostgresSchedules(t *testing.T) {
 	d.waitForSuccess(lost, "renewal", "backup", "drill-restore")
 	expectAlerts("ClusterUnreachable eu1")
 	d.startClusters("eu1")
+	d.waitForSchedule("leader", "a warning keeps the leader away",
+		func(h scheduleHealth) bool { return strings.Contains(h.Skipped, "[recent-crash]") })
+	d.mustKubectl("eu1", "-n", d.settings.Name, "delete", "pod", "alone-0") // or that warning would last ten minutes
 	eventuallyWithin(t, jobTimeout, "the leader has returned", func() string {
 		time.Sleep(10 * time.Second)
 		return map[bool]string{false: fmt.Sprint(d.health())}[db.query("eu1", "select pg_is_in_recovery()") == "f"]
 	})
 	d.expectOneBackupPerPeriod(store, installed)
+	d.expectExit(0, subprocess.RunbookArgs(t, "schedules", "tokens renew")...)
+	d.waitForState("well")
+	d.expectExit(0, subprocess.RunbookArgs(t, "schedules", "status")...)
 
 	for _, cluster := range clusterNames {
 		d.inJobs(cluster, "delete", "secret", "store")
@@ -124,7 +130,8 @@ func (d scheduled) scrapeMonitor(cluster string) func(want ...string) {
 		d.t.Helper()
 		eventuallyWithin(d.t, jobTimeout, fmt.Sprint("the firing alerts are ", want), func() string {
 			all, isUp := prometheus.FiringAlerts() // a drill has never injected a failure, so that alert shows that there is data
-			about := lists.Filter(all, regexp.MustCompile(`^(Schedule|ClusterUnreachable|NotMonitored|Monitor)`).MatchString)
+			about := lists.Filter(all,
+				regexp.MustCompile(`^(Schedule|ClusterUnreachable|NotMonitored|Monitor|EvictionWebhook)`).MatchString)
 			if !isUp || len(all) == 0 || !slices.Equal(about, want) {
 				return fmt.Sprint("firing: ", all)
 			}

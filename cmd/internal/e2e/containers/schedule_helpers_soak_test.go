@@ -21,7 +21,6 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
-	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
@@ -190,10 +189,11 @@ func writesOfWorkloadsAndRBAC(database string, namespaces ...string) (out []auth
 			"admissionregistration.k8s.io/validatingwebhookconfigurations",
 		} {
 			group, name, _ := strings.Cut(resource, "/")
-			out = append(out, lists.Map([]string{"create", "patch", "update", "delete"},
-				func(verb string) authorizationv1.ResourceAttributes {
-					return authorizationv1.ResourceAttributes{Namespace: namespace, Verb: verb, Group: group, Resource: name, Name: database}
-				})...)
+			for _, verb := range []string{"create", "patch", "update", "delete"} {
+				out = append(out, authorizationv1.ResourceAttributes{
+					Namespace: namespace, Verb: verb, Group: group, Resource: name, Name: database,
+				})
+			}
 		}
 	}
 	return out

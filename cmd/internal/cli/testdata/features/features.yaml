@@ -27,6 +27,13 @@ deployments:
 
 # Why a field, with the fields below it, or a value of an enum has no example.
 exempt:
+  schedules.drills.bypass-endpoints: &flag a Job passes it to the drill as a flag, and a rehearsal starts no Job
+  schedules.drills.in-deployment-namespace: *flag
+  schedules.drills.max-data-loss: *flag
+  schedules.drills.query: *flag
+  schedules.drills.query-database: *flag
+  schedules.drills.restore-in: *flag
+  schedules.drills.restore-time: *flag
   dns.publish.rfc2136.algorithm: &key only the client of a real DNS server reads it
   dns.publish.rfc2136.keyFile: *key
   dns.publish.rfc2136.transfer: *key
@@ -81,12 +88,28 @@ features:
     only: &databases [postgres, etcd, cockroachdb, own-etcd, own-cockroachdb]
     spec: {evictionWebhook: &webhook {image: example.com/quorate:v1.0.0}}
   failOpen: {only: *databases, after: evictionWebhook, spec: {evictionWebhook: {failurePolicy: Ignore}}}
+  monitor: {spec: {helperImage: example.com/quorate:v1.0.0, monitor: {podMonitor: {labels: {release: prometheus}}}}}
+  renewal: {spec: {helperImage: example.com/quorate:v1.0.0, schedules: {timeZone: Europe/Berlin, renewal: {cron: "@hourly"}}}}
+  failureDrill:
+    only: [postgres, etcd, cockroachdb]
+    after: renewal
+    spec:
+      schedules:
+        drills:
+          - {drill: region-loss, name: weekly, cron: "@weekly", deadline: 1h, lose: r1, duration: 1m, observe: 10s, max-recovery-time: 2m,
+            probe: ["tcp://192.0.2.1:80"], max-replicas: 50, write: true, max-lost-writes: 1, expect-unavailable: true, expect-nodes: true,
+            uploader: &uploader {image: example.com/rclone:1.73, command: [rclone], secret: store}}
+  snapshotSchedule: {only: [etcd], after: renewal, spec: {schedules: {backup: {cron: "@daily", deadline: 1h, uploader: *uploader}}}}
   networkPolicy:
     only: *builtin
     spec: {networkPolicy: {clients: &peers [{namespace: apps, labels: {app: shop}}, {cidr: 10.200.0.0/16}], monitoring: *peers}}
   podLabel: {spec: {locality: {zone: podLabel}, clusters: &zones {zones: ["z{n}a", "z{n}b", "z{n}c"]}}}
   statefulSetPerZone: {only: *builtin, spec: {locality: {zone: statefulSetPerZone}, clusters: *zones}, cannotAdd: {all: locality-changed}}
   preferredLeaderRegions: {only: [postgres, etcd, own-etcd], spec: {preferredLeaderRegions: [r3, r2]}}
+  leaderSchedule:
+    only: [postgres, etcd, own-etcd]
+    after: preferredLeaderRegions
+    spec: {helperImage: example.com/quorate:v1.0.0, schedules: {leader: {cron: "*/10 * * * *", healthyFor: 5m}}}
 
   surviveRegion: {only: [postgres, etcd, cockroachdb, own-etcd], spec: {survive: {failure: region, whileUpdating: none}}}
   surviveZone: {only: [cockroachdb], after: podLabel, spec: {survive: {failure: zone, whileUpdating: zone, voters: 5}}}
