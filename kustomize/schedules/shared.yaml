@@ -17,7 +17,8 @@ rules:
   - {apiGroups: [""], resources: [namespaces], resourceNames: [kube-system, {{json .Database}}], verbs: [get]}
   - {apiGroups: [""], resources: [nodes], verbs: [list]}
   # The API server's addresses, for the drill api-loss.
-  - {apiGroups: ["", discovery.k8s.io], resources: [services, endpointslices], resourceNames: [kubernetes], verbs: [get]}
+  - {apiGroups: [""], resources: [services], resourceNames: [kubernetes], verbs: [get]}
+  - {apiGroups: [discovery.k8s.io], resources: [endpointslices], resourceNames: [kubernetes], verbs: [get]}
 {{- with .RestoreDrills}}
 {{- $name := clusterScoped $.Deployment ".restore"}}
 ---

@@ -90,6 +90,8 @@ func TestScheduledRenewalLoadsCertManagersCertificatesButNoNewCA(t *testing.T) {
 	for _, w := range []testTopology{withCertManager(cockroachTopology(imageV1)), withCertManager(etcdTopology(etcdImageV1))} {
 		runSimulation(t, defaultOptions(), func(f *testSimulator) {
 			w = w.withRenewalSchedule()
+			f.mutateLocked(func() { f.setTopology(w.buildTopology(f.t)) })
+			f.renewIssuerCAs("east", "west", "north")
 			assert.NilError(f.t, f.prepareCertManagerApply(w, "install").executePlan())
 			assert.Equal(f.t, f.runRenewalJobs(w, "idle", "east"), 0)
 
@@ -164,9 +166,7 @@ func TestLeaderJobWaits(t *testing.T) {
 			f.mutateLocked(func() { f.asEtcd().lag = map[regions.ReplicaID]int64{north: 5001} })
 		},
 		"recent restart": func(f *testSimulator, _ testTopology) {
-			f.setRegionLost("north", true)
-			f.advanceTime(f.t.(*testing.T), time.Minute)
-			f.setRegionLost("north", false)
+			f.deletePodManually("north", 0)
 			f.advanceTime(f.t.(*testing.T), 5*time.Minute)
 		},
 		"manual switchover": func(f *testSimulator, w testTopology) {

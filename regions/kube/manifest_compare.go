@@ -63,6 +63,9 @@ func (c objectComparer) compareAll(
 		}
 		group.Go(func() error {
 			states[i], errs[i] = compare(ctx, t)
+			if schedules.NeedsAdministrator(scope.Deployment, t.ref) { // the mode apply could not take it over
+				states[i].Shared = nil
+			}
 			return nil
 		})
 	}

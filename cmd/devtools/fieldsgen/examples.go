@@ -46,7 +46,7 @@ func fallbackExamples() map[string]any {
 		"spec.schedules.timeZone":                         "Europe/Berlin",
 		"spec.schedules.backup.cron":                      "0 3 * * *",
 		"spec.schedules.backup.deadline":                  "2h",
-		"spec.schedules.backup.uploader.image":            "rclone/rclone:1.73",
+		"spec.schedules.renewal.cron":                     "17 * * * *",
 		"spec.schedules.backup.uploader.command":          []string{"rclone", "copy", "$(QUORATE_BACKUP_FILE)", "store:backups"},
 		"spec.schedules.backup.uploader.secret":           "backup-store",
 		"spec.schedules.leader.cron":                      "*/10 * * * *",
