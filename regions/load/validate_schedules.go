@@ -30,6 +30,9 @@ const (
 // passwordPattern matches password=VALUE, a bearer token and a URL's credentials, unless the value is a variable.
 var passwordPattern = regexp.MustCompile(`(?i)(password=|bearer )["']?[^$"'\s]|(https?://|://[^\s/@:]*:)[^$\s/@][^\s/@]*@`)
 
+// connectionPasswordPattern matches a password in a connection string, but not a column in a condition.
+var connectionPasswordPattern = regexp.MustCompile(`(?i)'(\w+=[^\s']+ +)*password=[^\s']|://[^\s/@:]*:[^\s/@]+@`)
+
 type scheduleValidator struct{ validator }
 
 func (c scheduleValidator) validate() {
@@ -179,6 +182,10 @@ func (c scheduleValidator) validateDrills(drills []regions.DrillSchedule) {
 		if slices.ContainsFunc(d.Probe, func(probe string) bool { return strings.HasPrefix(probe, "exec:") }) {
 			c.warnf(path+".probe", codeDoubtfulSchedule, "use pod:COMMAND, unless spec.helperImage has the program",
 				"an exec: probe runs in the Job's pod, and quorate's image has no shell")
+		}
+		if connectionPasswordPattern.MatchString(d.Query) {
+			c.errorf(path+".query", CodeInvalidSchedule, "remove the connection string",
+				"the query contains a password, which the CronJob and every plan would show")
 		}
 		c.rejectBackupCommand(path, d)
 		if isValid && d.Drill != schedules.RestoreDrill {
