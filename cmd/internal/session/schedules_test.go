@@ -37,7 +37,7 @@ func TestRecordedTopologyOmitsTheSchedules(t *testing.T) {
 
 func TestRollbackKeepsTheSchedules(t *testing.T) {
 	t.Parallel()
-	const patch = "    - {target: {kind: CronJob}, patch: '[{op: add, path: /spec/failedJobsHistoryLimit, value: 9}]'}\n"
+	const patch = "    - {target: {kind: CronJob}, patch: '- {op: add, path: /spec/failedJobsHistoryLimit, value: 9}'}\n"
 	current, err := buildDeployment(t, withSchedules(patchedTopologyYAML)+patch)
 	assert.NilError(t, err)
 	previous, err := buildDeployment(t, patchedTopologyYAML)
