@@ -70,24 +70,29 @@ func (r Switchover) addStep(ps *planState, b *planBuilder) {
 	case choice.Target == choice.Leader:
 		b.addNote(choice.Leader.String() + " is already the leader")
 	default:
-		region, why := ps.Topology.RegionOf(choice.Target.Cluster), "the leader is "+choice.Leader.String()
-		if !choice.HasLeader() {
-			why = "no replica serves as the leader, and this one has every acknowledged write"
-		} else if choice.TakesOver {
-			why = "the leader " + choice.Leader.String() + " cannot commit, and this replica has every acknowledged write"
-		}
-		if choice.TakesOver && ps.Topology.UsesLogicalReplication() {
-			b.addNote("as in a failover, a logical replication slot that is not synchronised to " + choice.Target.String() + " is lost")
-		}
-		b.chainStep(Step{
-			ID: "switchover", Kind: KindSwitchover, Cluster: choice.Target.Cluster, Region: region,
-			Summary: "Transfer leadership to " + choice.Target.String(), Why: why,
-			Payload: Payload{IsRequested: true, IsScheduled: r.HealthyFor > 0, Targets: []regions.ReplicaID{choice.Target}},
-		})
-		if preferred := ps.Topology.Spec.PreferredLeaderRegions; len(preferred) > 0 && preferred[0] != region {
-			b.addNote("the next run that starts or restarts replicas moves the leader to " + preferred[0] + ". To keep it in " + region +
-				", change spec.preferredLeaderRegions")
-		}
+		r.addTransfer(ps, b)
+	}
+}
+
+func (r Switchover) addTransfer(ps *planState, b *planBuilder) {
+	choice := ps.Leadership
+	region, why := ps.Topology.RegionOf(choice.Target.Cluster), "the leader is "+choice.Leader.String()
+	if !choice.HasLeader() {
+		why = "no replica serves as the leader, and this one has every acknowledged write"
+	} else if choice.TakesOver {
+		why = "the leader " + choice.Leader.String() + " cannot commit, and this replica has every acknowledged write"
+	}
+	if choice.TakesOver && ps.Topology.UsesLogicalReplication() {
+		b.addNote("as in a failover, a logical replication slot that is not synchronised to " + choice.Target.String() + " is lost")
+	}
+	b.chainStep(Step{
+		ID: "switchover", Kind: KindSwitchover, Cluster: choice.Target.Cluster, Region: region,
+		Summary: "Transfer leadership to " + choice.Target.String(), Why: why,
+		Payload: Payload{IsRequested: true, IsScheduled: r.HealthyFor > 0, Targets: []regions.ReplicaID{choice.Target}},
+	})
+	if preferred := ps.Topology.Spec.PreferredLeaderRegions; len(preferred) > 0 && preferred[0] != region {
+		b.addNote("the next run that starts or restarts replicas moves the leader to " + preferred[0] + ". To keep it in " + region +
+			", change spec.preferredLeaderRegions")
 	}
 }
 

@@ -46,8 +46,10 @@ func TestJobRecordsKeepTheLatestSuccessAndFailure(t *testing.T) {
 	records := regions.JobRecords{}.With(regions.JobRecord{Job: "good", Result: regions.JobSucceeded}).
 		With(regions.JobRecord{Job: "bad", Result: regions.JobFailed})
 	for i := range 9 {
-		records = records.With(regions.JobRecord{Job: fmt.Sprint(i)}).With(regions.JobRecord{Job: fmt.Sprint(i),
-			Result: regions.JobSkipped})
+		records = records.With(regions.JobRecord{Job: fmt.Sprint(i)}).With(regions.JobRecord{
+			Job:    fmt.Sprint(i),
+			Result: regions.JobSkipped,
+		})
 	}
 	assert.DeepEqual(t, lists.Map(records, func(r regions.JobRecord) string { return r.Job }), strings.Fields("8 7 6 5 4 bad good"))
 }

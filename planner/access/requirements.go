@@ -222,9 +222,12 @@ func (b *requirementsBuilder) addOverlayWrites(deletes bool) {
 			b.addPermissionsGrantedByRole(o, deletes)
 		}
 	}
-	if !deletes {
-		return
+	if deletes {
+		b.addPruning()
 	}
+}
+
+func (b *requirementsBuilder) addPruning() {
 	for _, ref := range b.cluster.Owned {
 		if p := apiResourceOf(ref); b.mayPrune(p) && !b.needsAdministrator(p) {
 			b.addVerbs("to delete an object that is no longer in the overlay", false, p.group, p.resource, p.namespace, ref.Name, "get",

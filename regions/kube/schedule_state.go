@@ -137,8 +137,10 @@ func addCronJob(task *regions.TaskState, c *batchv1.CronJob) {
 
 // UpdateJobRecords edits a task's records, and starts over if another Job has changed them meanwhile. edit returns false to write nothing.
 func (s credentialStore) UpdateJobRecords(ctx context.Context, deployment, task string, edit func(*regions.JobRecords) bool) error {
-	ref := regions.ObjectRef{APIVersion: "v1", Kind: "ConfigMap", Namespace: schedules.Namespace(deployment),
-		Name: schedules.ObjectName(task)}
+	ref := regions.ObjectRef{
+		APIVersion: "v1", Kind: "ConfigMap", Namespace: schedules.Namespace(deployment),
+		Name: schedules.ObjectName(task),
+	}
 	return retry.OnError(retry.DefaultBackoff, apierrors.IsConflict, func() error {
 		stored, err := getObject(ctx, s.connection, ref.Kind, s.clientset.CoreV1().ConfigMaps, ref.Namespace, ref.Name)
 		if err != nil {

@@ -157,18 +157,7 @@ func (d *strictDecoder) decodeSlice(n *yaml.Node, into reflect.Value, path strin
 func (d *strictDecoder) decodeScalar(n *yaml.Node, into reflect.Value, path string) {
 	switch into.Kind() {
 	case reflect.String:
-		if (n.Kind != yaml.ScalarNode || n.ShortTag() != "!!str") && !isPlainNumber(n, path) {
-			d.reportWrongType(n, path, "a string")
-			return
-		}
-		if len(n.Value) > minCredentialLength && holdsLocation(path) && redact.IsCredential(n.Value) {
-			d.errorAt(sourcePosition{line: n.Line, column: n.Column}, path, codeWrongType, "put the value into a file or a Secret, and "+
-				"name that instead. If the topology was shared, replace the credential",
-				"%s must be a path or a name, but appears to be a credential or the content of a file (not shown)", path)
-			d.undecodable[path] = true
-			return
-		}
-		into.SetString(n.Value)
+		d.decodeString(n, into, path)
 	case reflect.Int:
 		var number int64
 		if n.Kind != yaml.ScalarNode || n.ShortTag() != "!!int" || n.Decode(&number) != nil || into.OverflowInt(number) {
@@ -184,6 +173,21 @@ func (d *strictDecoder) decodeScalar(n *yaml.Node, into reflect.Value, path stri
 		panic(fmt.Sprintf("internal error: cannot decode topology field %s: unsupported Go kind %s. Report this bug in quorate", path,
 			into.Kind()))
 	}
+}
+
+func (d *strictDecoder) decodeString(n *yaml.Node, into reflect.Value, path string) {
+	if (n.Kind != yaml.ScalarNode || n.ShortTag() != "!!str") && !isPlainNumber(n, path) {
+		d.reportWrongType(n, path, "a string")
+		return
+	}
+	if len(n.Value) > minCredentialLength && holdsLocation(path) && redact.IsCredential(n.Value) {
+		d.errorAt(sourcePosition{line: n.Line, column: n.Column}, path, codeWrongType, "put the value into a file or a Secret, and "+
+			"name that instead. If the topology was shared, replace the credential",
+			"%s must be a path or a name, but appears to be a credential or the content of a file (not shown)", path)
+		d.undecodable[path] = true
+		return
+	}
+	into.SetString(n.Value)
 }
 
 func (d *strictDecoder) reportWrongType(n *yaml.Node, path, want string) {

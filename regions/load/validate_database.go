@@ -74,8 +74,10 @@ func databaseCodeDocs() []CodeDoc {
 		{codeUnsupportedVersion, regions.SeverityError, "the profile does not support the image of a sidecar or of the proxies"},
 		{CodeEndpointNotServed, regions.SeverityWarning, "a patch or component keeps the connection string of spec.endpoints from working"},
 		{CodeInvalidSchedule, regions.SeverityError, "a schedule or the monitor is incomplete, or cannot work with this topology"},
-		{codeDoubtfulSchedule, regions.SeverityWarning,
-			"spec.schedules omits the backups, or a drill probably cannot work as intended"},
+		{
+			codeDoubtfulSchedule, regions.SeverityWarning,
+			"spec.schedules omits the backups, or a drill probably cannot work as intended",
+		},
 		{codeInvalidThreads, regions.SeverityError, "the proxies cannot have that number of threads"},
 		{codeEndpointNamespaces, regions.SeverityError, "spec.endpoints requires the same namespace in all clusters"},
 	}

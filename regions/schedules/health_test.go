@@ -16,8 +16,10 @@ func TestHealthOfASchedule(t *testing.T) {
 	noon := time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
 	topology := &regions.Topology{Spec: regions.Spec{Schedules: &regions.Schedules{Backup: &regions.BackupSchedule{Cron: "@hourly"}}}}
 	job := func(hoursAgo int, result regions.JobResult) regions.JobRecord {
-		r := regions.JobRecord{Job: fmt.Sprint(hoursAgo), Cluster: "a", Started: noon.Add(-time.Duration(hoursAgo) * time.Hour),
-			Result: result}
+		r := regions.JobRecord{
+			Job: fmt.Sprint(hoursAgo), Cluster: "a", Started: noon.Add(-time.Duration(hoursAgo) * time.Hour),
+			Result: result,
+		}
 		if result != "" {
 			r.Finished = r.Started.Add(time.Minute)
 		}

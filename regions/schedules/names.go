@@ -15,7 +15,8 @@ const (
 	// SuspendedByRestoreAnnotation marks the CronJobs that do nothing in a restored copy.
 	SuspendedByRestoreAnnotation = "quorate.dev/suspended-by-restore"
 	// Component is the app.kubernetes.io/component label of the Jobs, and MonitorComponent that of the monitor.
-	Component, MonitorComponent = "schedule", "monitor"
+	Component        = "schedule"
+	MonitorComponent = "monitor"
 )
 
 // Namespace returns the namespace of the CronJobs and the monitor. The database's tenants have no access to it.

@@ -82,8 +82,10 @@ func Tasks(t *regions.Topology) (out []Task) {
 		out = append(out, Task{Name: Monitor})
 	}
 	if r := s.Renewal; r != nil {
-		out = append(out, Task{Name: Renewal, Cron: r.Cron, Deadline: shortDeadline, Args: []string{"--certificates"},
-			RenewsCertificates: true})
+		out = append(out, Task{
+			Name: Renewal, Cron: r.Cron, Deadline: shortDeadline, Args: []string{"--certificates"},
+			RenewsCertificates: true,
+		})
 	} else if len(out) > 0 {
 		out = append(out, Task{Name: Renewal, Cron: DefaultRenewalCron, Deadline: shortDeadline})
 	}

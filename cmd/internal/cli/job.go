@@ -68,7 +68,7 @@ func (c *jobCmd) runTask(ctx context.Context, task string, args []string) error 
 	c.session.Job, c.session.Command = c.newJob(task), "quorate job "+task
 	switch {
 	case task == schedules.Monitor:
-		return runNested(ctx, monitorCommand(c.app), args)
+		return c.runNested(ctx, monitorCommand, args...)
 	case c.session.Job.Name == "":
 		return failure.InvalidInput(errors.New("QUORATE_JOB_NAME is not set"))
 	case task == schedules.Renewal:
@@ -89,7 +89,8 @@ func (c *jobCmd) runTask(ctx context.Context, task string, args []string) error 
 }
 
 // runNested runs another command in this process and session.
-func runNested(ctx context.Context, cmd *cobra.Command, args []string) error {
+func (c *jobCmd) runNested(ctx context.Context, newCommand func(*app) *cobra.Command, args ...string) error {
+	cmd := newCommand(c.app)
 	if err := cmd.ParseFlags(args); err != nil {
 		return failure.InvalidInput(err)
 	}

@@ -27,16 +27,15 @@ func (c *jobCmd) backupWork() jobWork {
 		needs: "has the primary or, for a snapshot, a healthy member",
 		run: func(ctx context.Context, _ session.Election) error {
 			if c.stage == "" {
-				return runNested(ctx, backupCreateCommand(c.app), nil)
+				return c.runNested(ctx, backupCreateCommand)
 			}
-			return runNested(ctx, backupCreateCommand(c.app),
-				[]string{snapshotFile, "--receipt", receiptFile, "--prefer-cluster", c.cluster})
+			return c.runNested(ctx, backupCreateCommand, snapshotFile, "--receipt", receiptFile, "--prefer-cluster", c.cluster)
 		},
 	}
 }
 
 func (c *jobCmd) drillWork(ctx context.Context, args []string) (jobWork, error) {
-	name, o, err := c.parseScheduledDrill(args)
+	name, o, err := c.parseScheduledDrill(args) //nolint:contextcheck // only a drill file is read with a context
 	if err != nil {
 		return jobWork{}, err
 	}

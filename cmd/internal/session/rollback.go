@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/failure"
-	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/load"
@@ -59,13 +58,7 @@ func (s *Session) buildPreviousDeployment(current *Clusters, target regions.Roll
 	if err != nil {
 		return nil, fmt.Errorf("cannot load the topology of run %s: %w", target.To.ID, err)
 	}
-	for i, region := range parsed.Topology.Spec.Regions {
-		for j, c := range region.Clusters {
-			if present, found := current.Topology.ClusterByName(c.Name); found {
-				parsed.Topology.Spec.Regions[i].Clusters[j].Context = present.Context
-			}
-		}
-	}
+	keepContexts(parsed.Topology, current.Topology)
 	if err := keepSchedules(parsed.Topology, current.Topology); err != nil {
 		return nil, err
 	}
@@ -85,9 +78,7 @@ func (s *Session) buildPreviousDeployment(current *Clusters, target regions.Roll
 	if err != nil {
 		return nil, fmt.Errorf("cannot load the topology of run %s: %w", target.To.ID, err)
 	}
-	for cluster, objects := range d.Desired {
-		d.Desired[cluster] = withCurrentJobs(objects, current.Desired[cluster], schedules.Namespace(current.Topology.Metadata.Name))
-	}
+	keepCurrentJobs(d, current.Deployment)
 	d.ReplicaChanges = describeReplicaChanges(parsed.Topology, regions.WithoutRemovedClusters(current.Topology))
 	d.contextOverrides = map[string]string{} // clusters added since that run are removed
 	for _, c := range current.Topology.OrderedClusters() {
@@ -110,17 +101,30 @@ func keepSchedules(previous, current *regions.Topology) error {
 	return nil
 }
 
-// withCurrentJobs keeps the current patches on the objects in the schedules' namespace, because their pods may not start without them.
+// keepCurrentJobs keeps the current patches on the objects in the schedules' namespace, because their pods may not start without them.
 // The roles follow the previous topology.
-func withCurrentJobs(previous, current []map[string]any, namespace string) []map[string]any {
-	return lists.Map(previous, func(object map[string]any) map[string]any {
-		ref := planner.RefOf(object)
-		at := slices.IndexFunc(current, func(o map[string]any) bool { return planner.RefOf(o) == ref })
-		if at < 0 || ref.Namespace != namespace || strings.HasPrefix(ref.Kind, "Role") {
-			return object
+func keepCurrentJobs(previous, current *Deployment) {
+	namespace := schedules.Namespace(current.Topology.Metadata.Name)
+	for cluster, objects := range previous.Desired {
+		for _, object := range current.Desired[cluster] {
+			ref := planner.RefOf(object)
+			at := slices.IndexFunc(objects, func(o map[string]any) bool { return planner.RefOf(o) == ref })
+			if at >= 0 && ref.Namespace == namespace && !strings.HasPrefix(ref.Kind, "Role") {
+				objects[at] = object
+			}
 		}
-		return current[at]
-	})
+	}
+}
+
+// keepContexts gives the previous topology's clusters their current kubeconfig contexts.
+func keepContexts(previous, current *regions.Topology) {
+	for i, region := range previous.Spec.Regions {
+		for j, c := range region.Clusters {
+			if present, found := current.ClusterByName(c.Name); found {
+				previous.Spec.Regions[i].Clusters[j].Context = present.Context
+			}
+		}
+	}
 }
 
 // describeReplicaChanges returns the previous replica counts that differ from the current ones, in the syntax of `quorate scale`.
