@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/drains"
+	"quorate.dev/quorate/regions/schedules"
 )
 
 // API groups.
@@ -204,6 +205,10 @@ func (b *requirementsBuilder) addOverlayWrites(deletes bool) {
 	b.addVerbs("to check with a dry run that "+checked+"; without this permission the check is skipped", true, coreGroup, "pods",
 		b.cluster.Namespace,
 		"", "create")
+	if len(b.cluster.Tasks) > 0 {
+		b.addVerbs("to check with a dry run that the namespace admits the pods; without this permission the check is skipped", true,
+			coreGroup, "pods", schedules.Namespace(b.cluster.Deployment), "", "create")
+	}
 	b.addOverlayVerbs(func(p apiResource) []string {
 		switch {
 		case p.kind == "Namespace" && !b.cluster.CreatesNamespace:
