@@ -1,6 +1,7 @@
 package kubelet
 
 import (
+	"cmp"
 	"crypto/subtle"
 	"fmt"
 	"io"
@@ -49,17 +50,22 @@ func (sim *Simulator) withServiceProxy(next http.Handler, token string) http.Han
 	})
 }
 
-// findService returns the Service of NAME.NAMESPACE.svc:PORT.
+// findService returns the Service of NAME.NAMESPACE.svc:PORT, or of the cluster IP that newer API servers send instead.
 func (s *clusterSession) findService(target string) (*corev1.Service, error) {
 	host, _, _ := strings.Cut(target, ":")
-	name, namespace, _ := strings.Cut(strings.TrimSuffix(host, ".svc"), ".")
 	s.mu.RLock()
 	services := s.services
 	s.mu.RUnlock()
 	if services == nil {
 		return nil, fmt.Errorf("the simulator is not connected to cluster %s", s.cluster.Name)
 	}
-	return services.Services(namespace).Get(name)
+	all, err := services.List(labels.Everything())
+	for _, service := range all {
+		if host == service.Name+"."+service.Namespace+".svc" || host == service.Spec.ClusterIP {
+			return service, nil
+		}
+	}
+	return nil, cmp.Or(err, fmt.Errorf("no Service has the address %s", host))
 }
 
 // resolveServiceBackend returns the loopback address of a random ready pod behind NAME.NAMESPACE.svc:PORT.
