@@ -91,7 +91,7 @@ func TestPostgresSchedules(t *testing.T) {
 	d.stopClusters("eu1")
 	lost := time.Now()
 	d.waitForSuccess(lost, "renewal", "backup", "drill-restore")
-	expectAlerts("ClusterUnreachable eu1")
+	expectAlerts("ClusterUnreachable eu1", "EvictionWebhookDegraded ap1", "EvictionWebhookDegraded us1")
 	d.startClusters("eu1")
 	d.waitForSchedule("leader", "a warning keeps the leader away",
 		func(h scheduleHealth) bool { return strings.Contains(h.Skipped, "[recent-crash]") })
