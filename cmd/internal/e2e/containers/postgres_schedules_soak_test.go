@@ -43,6 +43,7 @@ func TestPostgresSchedules(t *testing.T) {
 	declare := func(query, parameters string) {
 		d.writeTopology(func(s *topologySettings) {
 			s.ExtraSpec, s.Parameters = fmt.Sprintf(postgresSchedules, query), parameters
+			s.Class, s.Storage = sizedStorageClass, "4Gi" // the leader would not return to a volume on a nearly full disk
 		})
 	}
 	declare("select length($$$(HOME)$$) = 7", "")
