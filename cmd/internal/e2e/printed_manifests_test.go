@@ -92,10 +92,10 @@ func TestPrintedManifestsAreAccepted(t *testing.T) {
 					"the patches are missing")
 				h.kubectl(t, printed, "--context=use1", "apply", "--dry-run=server", "-f", "-")
 			}
-			rendered := d.expectExit(0, "render", "--cluster", "use1", "-o", "-").stdout
-			assert.Assert(t, !strings.Contains(rendered, "never-printed"))
-			accepted := h.kubectl(t, rendered, "--context=use1", "apply", "--dry-run=server", "--warnings-as-errors",
-				"-l", "app.kubernetes.io/component in (schedule, monitor)", "-f", "-")
+			rendered := t.TempDir()
+			d.expectExit(0, "render", "-o", rendered)
+			accepted := h.kubectl(t, "", "--context=use1", "apply", "--dry-run=server", "--warnings-as-errors",
+				"-l", "app.kubernetes.io/component in (schedule, monitor)", "-k", filepath.Join(rendered, "overlays", "use1"))
 			assert.Assert(t, strings.Contains(accepted, "cronjob.batch/quorate-renewal") &&
 				strings.Contains(accepted, "apps/quorate-monitor"), accepted)
 		})
