@@ -69,7 +69,7 @@ func TestPlansSavedByCommit15f7125StillRun(t *testing.T) {
 		"restore", "stage", "halt", "detach", "attach", "relock", "hookacceptID", "drain", "stop-member", "hookapproveProfile",
 		"create-load-balancers", "update-load-balancer", "switch-dns", "delete-load-balancers",
 		"restart-server", "hookconfigure", "hookconfigured", "hookcheckImage", "hooksecret", "hookbackup", "hookpromote", "hookscripts",
-		"hookcheckRepository", "hookproxies", "hookimport", "hookwebhook", "hookaccounts", "restart-pod",
+		"hookcheckRepository", "hookproxies", "hookimport", "hookwebhook", "hookaccounts", "restart-pod", "hookscheduleTokens",
 	}
 	for _, kind := range planner.AllTraits() {
 		if name := string(kind.Kind) + kind.Hook; !seen[name] && !slices.Contains(never, name) {
