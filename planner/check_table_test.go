@@ -19,6 +19,7 @@ func harmlessSteps() map[string]string {
 	for reason, kinds := range map[string][]Kind{
 		"it only reads or waits":              {KindVerifyDNS, KindCheckConnectivity, KindSoak, HookConfigured},
 		"it only sets up the webhook":         {HookWebhook},
+		"it only issues tokens":               {HookScheduleTokens},
 		"it only reads the proxies":           {HookProxies},
 		"no plan contains it":                 {KindDNS, KindApprove, KindHook},
 		"it only creates what is missing":     {KindNamespace, KindCreateLoadBalancers},
