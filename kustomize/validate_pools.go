@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	multierror "github.com/hashicorp/go-multierror"
+	"github.com/hashicorp/go-multierror"
 
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/regions"

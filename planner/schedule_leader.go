@@ -61,6 +61,9 @@ func (ps *planState) otherActivity() string {
 		return "a drill is running"
 	}
 	for _, s := range ps.clusterStates {
+		if s.Webhook != nil && s.Webhook.Forbidden || isHidden(s.Schedules) {
+			return "the Job's role does not allow checking for drains and drills in " + s.Cluster
+		}
 		if s.Webhook != nil && len(drains.HealthOf(s, ps.clusterStates, ps.Now).Waiting) > 0 {
 			return "a node drain is waiting in " + s.Cluster
 		}

@@ -62,7 +62,7 @@ type JobRecord struct {
 	Finished time.Time `json:"finished,omitzero"`
 	Result   JobResult `json:"result,omitempty"`
 	Message  string    `json:"message,omitempty"`
-	// IsUnclaimed means that the Job has given up waiting for a cluster that can do the work. A later Job of the period may still claim it.
+	// IsUnclaimed means that the Job timed out waiting for a cluster that can do the work. A later Job of the period may still claim it.
 	IsUnclaimed bool `json:"unclaimed,omitempty"`
 }
 

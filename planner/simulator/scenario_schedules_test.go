@@ -186,6 +186,20 @@ func TestLeaderJobWaits(t *testing.T) {
 	}
 }
 
+func TestLeaderJobWaitsIfItCannotSeeDrainsOrDrills(t *testing.T) {
+	runWithLeaderAway(t, func(f *testSimulator, w testTopology) {
+		for _, hide := range []func(*regions.ClusterState){
+			func(s *regions.ClusterState) { s.Webhook = &regions.EvictionWebhookState{Forbidden: true} },
+			func(s *regions.ClusterState) { s.Schedules = &regions.SchedulesState{Forbidden: true} },
+		} {
+			in := f.observeInput(w, "job")
+			hide(&in.Observed[0].State)
+			plan := planner.BuildSwitchover(in, planner.Switchover{Replica: replicaIn("north", 0), HealthyFor: time.Minute})
+			assert.Check(f.t, hasRefusal(plan, planner.CodePostponed), plan.Refusals)
+		}
+	})
+}
+
 func TestLeaderJobWaitsForTheMaintenanceWindow(t *testing.T) {
 	runWithLeaderAway(t, func(f *testSimulator, w testTopology) {
 		opens := f.now().UTC().Add(3 * time.Hour)

@@ -147,7 +147,8 @@ func (s credentialStore) UpdateJobRecords(ctx context.Context, deployment, task 
 			return err
 		}
 		var records regions.JobRecords
-		if _ = json.Unmarshal([]byte(stored.Data[jobRecordsKey]), &records); !edit(&records) {
+		_ = json.Unmarshal([]byte(stored.Data[jobRecordsKey]), &records) // as in taskState
+		if hasChanged := edit(&records); !hasChanged {
 			return nil
 		}
 		text, err := json.Marshal(records)

@@ -14,7 +14,7 @@ import (
 type backupCmd struct{ *app }
 
 func backupCommand(a *app) *cobra.Command {
-	cmd := newGroupCommand("backup", "Create, schedule, verify and restore backups",
+	cmd := newGroupCommand("backup", "Create, verify and restore backups",
 		backupCreateCommand(a), backupVerifyCommand(a), backupRestoreCommand(a), backupRecordCommand(a))
 	cmd.SuggestFor = []string{"snapshot"}
 	return cmd

@@ -202,7 +202,8 @@ func (w *Clusters) configureDNSServerScopes() {
 	var problems *multierror.Error
 	endpoints := map[string]kube.Endpoint{}
 	for _, c := range w.Topology.OrderedClusters() {
-		if endpoints[c.Name] = (kube.Endpoint{}); w.job != nil { // it issues no token, and has no kubeconfig with the addresses
+		if w.job != nil { // it issues no token, and has no kubeconfig with the addresses
+			endpoints[c.Name] = kube.Endpoint{}
 			continue
 		}
 		endpoint, err := w.ByName[c.Name].Endpoint(c.APIServer)

@@ -30,15 +30,15 @@ type Eligibility func(ctx context.Context, w *Clusters, observed []planner.Obser
 
 // Election is the outcome of [Session.ElectCluster].
 type Election struct {
-	// Record is zero unless this cluster has won, or has given up waiting.
+	// Record is zero unless this cluster has won, or the election has timed out.
 	Record regions.JobRecord
 	// Clusters and Observed are the last read before the claim.
 	Clusters *Clusters
 	Observed []planner.Observation
 }
 
-// ElectCluster decides which cluster's Job does the work of this period. The first eligible one that has claimed it in every reachable
-// cluster wins. All claim in the same order and give up at the first conflict, so that the last claim always has a winner.
+// ElectCluster decides which cluster's Job does the work of this period. The first eligible one that claims it in a majority of the
+// reachable clusters wins. All Jobs claim the clusters in the same order, and stop at the first conflict.
 func (s *Session) ElectCluster(ctx context.Context, isEligible Eligibility) (e Election, _ error) {
 	deadline := s.Now().Add(electionTimeout)
 	waiting := sync.OnceFunc(func() {
@@ -96,7 +96,9 @@ func (j *Job) isTaken(r regions.JobRecord) bool {
 
 func (s *Session) claimPeriod(ctx context.Context, w *Clusters, observed []planner.Observation) (regions.JobRecord, error) {
 	j, claim := s.Job, s.NewJobRecord()
-	for _, cluster := range lists.SortedUnique(planner.ReachableClusters(observed)) {
+	clusters := lists.SortedUnique(planner.ReachableClusters(observed))
+	var failures []error
+	for _, cluster := range clusters {
 		var other regions.JobRecord
 		err := w.ByName[cluster].UpdateJobRecords(ctx, j.Scope.Deployment, j.Task, func(records *regions.JobRecords) bool {
 			other, *records = records.Of(j.Name), records.With(claim)
@@ -106,9 +108,14 @@ func (s *Session) claimPeriod(ctx context.Context, w *Clusters, observed []plann
 		case j.isTaken(other):
 			s.printProgress("cluster " + other.Cluster + " does the work of this period")
 			return regions.JobRecord{}, nil
-		case err != nil: // giving up would leave the earlier claims without a winner
+		case err != nil: // stopping here would leave the earlier claims without a winner
+			failures = append(failures, err)
 			s.printProgress(fmt.Sprintf("warning: cannot claim this period in %s: %v", cluster, err))
 		}
+	}
+	if 2*len(failures) >= len(clusters) { // another Job may have claimed those clusters
+		return regions.JobRecord{}, fmt.Errorf("cannot claim this period in a majority of the reachable clusters: %w",
+			errors.Join(failures...))
 	}
 	return claim, context.Cause(ctx)
 }

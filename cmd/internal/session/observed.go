@@ -132,7 +132,8 @@ func (w *Clusters) observeAsRendered(ctx context.Context, compare bool) ([]plann
 		w.sizePrefetches.Clear()
 	}
 	out, err := w.observeAllClusters(ctx, compare)
-	if w.useLiveOverlays(planner.ReachableStates(out)); err != nil || !compare {
+	w.useLiveOverlays(planner.ReachableStates(out))
+	if err != nil || !compare {
 		return out, err
 	}
 	if in := w.PartialInput; in.ChangesTombstones() || len(in.ListedTombstones()) > 0 {

@@ -1,9 +1,12 @@
 package session
 
 import (
+	"errors"
+	"io"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gotest.tools/v3/assert"
 
@@ -11,6 +14,7 @@ import (
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/access"
 	"quorate.dev/quorate/regions"
+	"quorate.dev/quorate/regions/kube"
 	"quorate.dev/quorate/regions/load"
 )
 
@@ -62,4 +66,14 @@ func TestSchedulesGiveApplyNoClusterWideWrite(t *testing.T) {
 		})
 	}
 	assert.DeepEqual(t, writes(withSchedules(patchedTopologyYAML)), writes(patchedTopologyYAML))
+}
+
+func TestPeriodIsNotWonWithoutAClaim(t *testing.T) {
+	t.Parallel()
+	c, err := kube.NewUnreachableCluster("a", errors.New("no token"), kube.Options{})
+	assert.NilError(t, err)
+	s := &Session{Now: time.Now, Narration: io.Discard, Job: &Job{Task: "backup", Name: "job-1", Cluster: "a"}}
+	record, err := s.claimPeriod(t.Context(), &Clusters{ByName: map[string]*kube.Cluster{"a": c}},
+		[]planner.Observation{{Cluster: "a", State: regions.ClusterState{Cluster: "a"}}})
+	assert.Assert(t, err != nil && record.Job == "", record)
 }

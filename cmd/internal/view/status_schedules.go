@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +13,8 @@ import (
 
 // scheduleRows returns one row of the overview for each schedule, and one for the monitor.
 func (s *Status) scheduleRows() (rows [][]string) {
-	for i, h := range s.Schedules {
+	label := "Schedules:"
+	for _, h := range s.Schedules {
 		parts := []string{h.Name + " " + string(h.State)}
 		switch {
 		case h.Cron == "", s.omitTimeDependent:
@@ -24,7 +26,7 @@ func (s *Status) scheduleRows() (rows [][]string) {
 		if !h.NextRun.IsZero() && !s.omitTimeDependent {
 			parts = append(parts, "next run "+formatTableTime(h.NextRun)+" UTC")
 		}
-		rows = append(rows, []string{map[bool]string{true: "Schedules:"}[i == 0], strings.Join(parts, ", ")})
+		rows, label = append(rows, []string{label, strings.Join(parts, ", ")}), ""
 	}
 	return rows
 }
@@ -55,11 +57,16 @@ func (s *Status) WarningAbout(id regions.ReplicaID) (text string) {
 			return finding.Summary()
 		}
 	}
-	if usage := s.DiskUsage; usage != nil && slices.ContainsFunc(slices.Concat(usage.Disks, usage.Quotas),
-		func(u diskusage.ReplicaUsage) bool {
-			return u.ID == id && u.Percent >= diskusage.WarningPercent
-		}) {
-		return id.String() + " is running out of space"
+	usage := cmp.Or(s.DiskUsage, &diskusage.Report{})
+	for _, u := range slices.Concat(usage.Disks, usage.Quotas) {
+		if u.ID == id && u.Percent >= diskusage.WarningPercent {
+			return id.String() + " is running out of space"
+		}
+	}
+	for _, u := range usage.Unknown { // a disk's usage may need nodes/proxy, which no Job has
+		if u.Kind == diskusage.KindQuota && slices.Contains(u.Replicas, id) {
+			return "the quota usage of " + id.String() + " is unknown"
+		}
 	}
 	s.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
 		if m.ID == id && !m.Ready {
