@@ -50,13 +50,14 @@ type TokenRenewer struct {
 	lastPublished publishedTokenMetadata
 	pending       map[string]TokenGrant // renewed but not stored yet
 	lastWarning   map[string]time.Time
+	failures      map[string]error // of each cluster's latest renewal
 }
 
 // NewTokenRenewer returns a renewer that updates the Secret in the local cluster and reaches the other clusters through mounted.
 func NewTokenRenewer(localCluster *Cluster, mounted *MountedCredentials, scope TokenRenewalScope) *TokenRenewer {
 	return &TokenRenewer{
 		localCluster: localCluster, mounted: mounted, scope: scope, log: mounted.opts.Logger, pending: map[string]TokenGrant{},
-		lastWarning: map[string]time.Time{},
+		lastWarning: map[string]time.Time{}, failures: map[string]error{},
 	}
 }
 
@@ -69,7 +70,7 @@ func (r *TokenRenewer) Run(ctx context.Context) {
 	}, tokenCheckInterval, 1, true)
 }
 
-// RenewDueTokens renews and stores the tokens that are due. A failure in a remote cluster is only logged.
+// RenewDueTokens renews and stores the tokens that are due. It logs a failure in another cluster, and leaves it to Rejection.
 func (r *TokenRenewer) RenewDueTokens(ctx context.Context) error {
 	current, err := r.localCluster.readCredentials(ctx, r.secretScope())
 	if err != nil && r.lastRead == nil {
@@ -79,6 +80,7 @@ func (r *TokenRenewer) RenewDueTokens(ctx context.Context) error {
 		r.lastRead = current
 		r.dropSupersededTokens(current)
 	}
+	clear(r.failures)
 	for _, cluster := range slices.Sorted(maps.Keys(r.lastRead.metadata)) {
 		r.renewTokenIfDue(ctx, cluster)
 	}
@@ -89,6 +91,14 @@ func (r *TokenRenewer) RenewDueTokens(ctx context.Context) error {
 		r.publishMetadataIfStale(ctx)
 	}
 	return err
+}
+
+// Rejection returns why RenewDueTokens has not renewed a cluster's token. It returns nil if that cluster was unreachable.
+func (r *TokenRenewer) Rejection(cluster string) error {
+	if cause := r.failures[cluster]; cause != nil && !errors.As(cause, new(*Unreachable)) {
+		return fmt.Errorf("cannot renew the token of %s for %s: %w", r.secretScope().serverName(), cluster, cause)
+	}
+	return nil
 }
 
 // publishMetadataIfStale publishes the token metadata if it has changed or is old. That fails harmlessly until a run has granted the
@@ -140,6 +150,7 @@ func (r *TokenRenewer) renewTokenIfDue(ctx context.Context, cluster string) {
 		err = r.requestNextToken(ctx, cluster, namespace, metadata.Account)
 	}
 	if err != nil {
+		r.failures[cluster] = err
 		r.warnRateLimited(cluster, "failed to renew a cluster token; run `quorate tokens renew`", err)
 		return
 	}

@@ -37,6 +37,7 @@ type fakeTokenServer struct {
 	denied        int // requests with an invalid token
 	conflictsLeft int // how many more writes fail with a conflict
 	down          bool
+	isRemoteDown  bool
 	expires       time.Time // of newly issued tokens
 
 	downAfterConflict bool // the local cluster becomes unavailable after it rejects a write
@@ -62,6 +63,8 @@ func (k *fakeTokenServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case last == "apis":
 		w.Header().Set("Content-Type", "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList")
 		_, _ = io.WriteString(w, `{"kind":"APIGroupDiscoveryList","apiVersion":"apidiscovery.k8s.io/v2","items":[]}`)
+	case last == "token" && k.isRemoteDown:
+		status(http.StatusServiceUnavailable, "ServiceUnavailable")
 	case last == "token":
 		if bearer := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "); bearer != k.validToken {
 			k.denied++
@@ -283,6 +286,19 @@ func TestRenewalContinuesAfterFailedReread(t *testing.T) {
 	r.mustRenewDueTokens(t)
 	if token, _ := r.storedToken(t); token != "token-2" {
 		t.Errorf("the Secret has %s, want token-2", token)
+	}
+}
+
+func TestOnlyAReachableClusterRejectsARenewal(t *testing.T) {
+	t.Parallel()
+	r := newRenewalFixture(t)
+	r.now, r.validToken = r.now.Add(40*oneDay), "of a recreated ServiceAccount"
+	if r.mustRenewDueTokens(t); !errors.As(r.Rejection("euw1"), new(*Forbidden)) {
+		t.Errorf("with a revoked token: %v", r.Rejection("euw1"))
+	}
+	r.isRemoteDown = true
+	if r.mustRenewDueTokens(t); r.Rejection("euw1") != nil {
+		t.Errorf("during an outage: %v", r.Rejection("euw1"))
 	}
 }
 

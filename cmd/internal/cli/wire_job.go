@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/cmd/internal/failure"
 	"quorate.dev/quorate/cmd/internal/session"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/kube"
 	"quorate.dev/quorate/regions/schedules"
@@ -72,17 +73,28 @@ func (c *jobCmd) connect(task string, options kube.Options) (*kube.Cluster, *kub
 func (c *jobCmd) renewTokens(ctx context.Context) error {
 	tasks, err := os.ReadDir(c.credentialsDir)
 	errs := make([]error, len(tasks))
+	clusters := sync.OnceValue(func() []string { // a Secret may still have the token for a removed cluster
+		recorded, err := c.session.ReadTopology(ctx)
+		if err != nil {
+			return nil // a token's expiry is reported anyway
+		}
+		return regions.ClusterNames(regions.WithoutRemovedClusters(recorded.Topology))
+	})
 	var group sync.WaitGroup
 	for i, task := range tasks {
 		group.Go(func() {
 			local, peers, err := c.connect(task.Name(), kube.Options{Version: Version, Logger: c.log})
-			if errs[i] = err; err == nil {
-				errs[i] = kube.NewTokenRenewer(local, peers, kube.TokenRenewalScope{
-					Deployment: c.scope.Deployment, Namespace: schedules.Namespace(c.scope.Deployment), Now: c.now, Task: task.Name(),
-				}).RenewDueTokens(ctx)
+			if err != nil {
+				errs[i] = err
+				return
 			}
+			renewer := kube.NewTokenRenewer(local, peers, kube.TokenRenewalScope{
+				Deployment: c.scope.Deployment, Namespace: schedules.Namespace(c.scope.Deployment), Now: c.now, Task: task.Name(),
+			})
+			err = renewer.RenewDueTokens(ctx)
+			errs[i] = errors.Join(err, errors.Join(lists.Map(clusters(), renewer.Rejection)...))
 		})
 	}
 	group.Wait()
-	return errors.Join(append(errs, err)...)
+	return withFallbackHint(errors.Join(append(errs, err)...), "run `quorate tokens renew`")
 }
