@@ -15,8 +15,17 @@ const (
 	codeCANeedsApproval = "ca-change-needs-approval"
 )
 
-func (b *planBuilder) postpone(reason string) {
-	b.addRefusal(Refusal{Code: CodePostponed, Message: reason, Hint: "a later Job tries again"})
+func postponed(reason string) Refusal {
+	return Refusal{Code: CodePostponed, Message: reason, Hint: "a later Job tries again"}
+}
+
+func (b *planBuilder) postpone(reason string) { b.addRefusal(postponed(reason)) }
+
+// Postpone refuses a Job's plan for a reason that the planner cannot observe. An empty reason changes nothing.
+func (p *Plan) Postpone(reason string) {
+	if reason != "" {
+		p.Refusals = append(p.Refusals, postponed(reason))
+	}
 }
 
 // scheduledRenewal is the work of the renewal Job in one cluster.

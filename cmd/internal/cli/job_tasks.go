@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -159,14 +160,13 @@ func (c *jobCmd) returnLeader(ctx context.Context, healthyFor time.Duration) err
 	if len(candidates) == 0 {
 		return nil
 	}
-	if err := postponeDuringImport(ctx, w); err != nil {
-		return err
-	}
-	status := statusCmd{c.app}.collectStatus(ctx, w, observed, nil)
 	var reasons []string
 	for _, id := range candidates {
-		if warning := status.WarningAbout(id); warning != "" {
-			reasons = append(reasons, warning)
+		w.Postponement = func(ctx context.Context, w *session.Clusters, observed []planner.Observation) string {
+			return cmp.Or(reasonIfImporting(ctx, w), statusCmd{c.app}.collectStatus(ctx, w, observed, nil).WarningAbout(id))
+		}
+		if reason := w.Postponement(ctx, w, observed); reason != "" {
+			reasons = append(reasons, reason)
 			continue
 		}
 		p := preparePlan(ctx, w, observed, func(in planner.Input) *planner.Plan {
@@ -180,16 +180,16 @@ func (c *jobCmd) returnLeader(ctx context.Context, healthyFor time.Duration) err
 	return postponedError(fmt.Sprintf("the leader stays at %s: %s", leader, reasons[0]))
 }
 
-func postponeDuringImport(ctx context.Context, w *session.Clusters) error {
+func reasonIfImporting(ctx context.Context, w *session.Clusters) string {
 	if w.Profile.Import == nil {
-		return nil
+		return ""
 	}
 	found, err := w.NewImporter().Status(ctx, "")
 	if err != nil {
-		return postponedError(fmt.Sprintf("cannot tell whether an import is running: %v", err))
+		return fmt.Sprintf("cannot tell whether an import is running: %v", err)
 	}
 	if slices.ContainsFunc(found.Imports, func(i dbimport.Import) bool { return i.State != dbimport.Done }) {
-		return postponedError("an import is running")
+		return "an import is running"
 	}
-	return nil
+	return ""
 }

@@ -93,6 +93,8 @@ type RunOptions struct {
 	CanContinueWithout func(ctx context.Context, unreachable string) bool
 	// RequiresRerun means that the run only reports that it could continue; the user must re-run the command.
 	RequiresRerun bool
+	// Postponement, if set, returns why a Job must leave its work to a later one, or "". It is called under the lock.
+	Postponement func(context.Context, *Clusters, []planner.Observation) string
 	// Snapshot is the file that a restore loads.
 	Snapshot snapshotfile.File
 }

@@ -114,7 +114,11 @@ func (p evidencePort) Replan(ctx context.Context, plan *planner.Plan) (*planner.
 	if err != nil {
 		return nil, err
 	}
-	return w.BuildPlan(ctx, observed, func(in planner.Input) *planner.Plan { return planner.Replan(plan, in) }), context.Cause(ctx)
+	fresh := w.BuildPlan(ctx, observed, func(in planner.Input) *planner.Plan { return planner.Replan(plan, in) })
+	if w.Postponement != nil {
+		fresh.Postpone(w.Postponement(ctx, w, observed))
+	}
+	return fresh, context.Cause(ctx)
 }
 
 // copyForReplanning returns clusters that share the connections, but nothing that an observation changes while the run reads it.
