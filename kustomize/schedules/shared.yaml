@@ -19,6 +19,34 @@ rules:
   # The API server's addresses, for the drill api-loss.
   - {apiGroups: [""], resources: [services], resourceNames: [kubernetes], verbs: [get]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], resourceNames: [kubernetes], verbs: [get]}
+{{- if .HasPolicies}}
+---
+# RBAC cannot limit a task to the keys that hold its results. A failure drill may patch the StatefulSets anyway.
+{{template "object" list . "admissionregistration.k8s.io/v1" "ValidatingAdmissionPolicy" "" (clusterScoped .Deployment "")}}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [configmaps], resourceNames: [{{.State}}]}
+  matchConditions:
+    - name: schedules
+      expression: >-
+        request.userInfo.username.startsWith('system:serviceaccount:{{.Jobs}}:') && request.namespace == '{{.Database}}' &&
+        !authorizer.group('apps').resource('statefulsets').namespace(request.namespace).check('patch').allowed()
+  validations:
+    - message: a schedule may only record its results in the state ConfigMap
+      expression: >-
+        object.?binaryData == oldObject.?binaryData && object.?immutable == oldObject.?immutable &&
+        object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences &&
+        object.metadata.?finalizers == oldObject.metadata.?finalizers &&
+        [object.data, oldObject.data].all(data, data.all(key, object.data[?key] == oldObject.data[?key] || key in
+        ['backups.json', 'changes.json', 'epoch.json', 'restore-drills.json', 'runs.json', 'schedules.json', 'trust.json']))
+---
+{{template "object" list . "admissionregistration.k8s.io/v1" "ValidatingAdmissionPolicyBinding" "" (clusterScoped .Deployment "")}}
+spec:
+  policyName: {{clusterScoped .Deployment ""}}
+  validationActions: [Deny]
+{{- end}}
 {{- with .RestoreDrills}}
 {{- $name := clusterScoped $.Deployment ".restore"}}
 ---

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"testing"
@@ -31,13 +32,34 @@ func (f *testSimulator) prepareRenewalJob(w testTopology, cluster, id string) *p
 	return run
 }
 
+// runJob checks that a Job writes only those keys of the state ConfigMaps that the schedules' admission policy allows.
+func (f *testSimulator) runJob(run *preparedRun) {
+	f.t.Helper()
+	protected := func() string {
+		states := map[string]regions.StateConfigMap{}
+		f.mutateLocked(func() {
+			for name, c := range f.clusters {
+				r, zero := c.stateConfigMap, regions.StateConfigMap{}
+				r.Changes, r.Epoch, r.Runs, r.Schedules, r.Trust = zero.Changes, zero.Epoch, zero.Runs, zero.Schedules, zero.Trust
+				states[name] = r
+			}
+		})
+		text, err := json.Marshal(states)
+		assert.NilError(f.t, err)
+		return string(text)
+	}
+	before := protected()
+	assert.NilError(f.t, run.executePlan())
+	assert.Equal(f.t, protected(), before)
+}
+
 func (f *testSimulator) runRenewalJobs(w testTopology, id string, clusters ...string) (steps int) {
 	f.t.Helper()
 	for _, cluster := range clusters {
 		run := f.prepareRenewalJob(w, cluster, id+"-"+cluster)
 		assert.Assert(f.t, len(run.plan.Refusals) == 0, run.plan.Refusals)
 		assert.Assert(f.t, !slices.ContainsFunc(run.plan.Steps, planner.Step.Disruptive))
-		assert.NilError(f.t, run.executePlan())
+		f.runJob(run)
 		steps += len(run.plan.Steps)
 	}
 	return steps
@@ -133,7 +155,7 @@ func TestLeaderJobDoesNotGoBackAndForth(t *testing.T) {
 		var returns []int
 		for hour := range 17 {
 			if run := f.prepareLeaderJob(w, fmt.Sprint("job-", hour)); len(run.plan.Refusals) == 0 {
-				assert.NilError(f.t, run.executePlan())
+				f.runJob(run)
 				f.assertLeaderIn("north")
 				f.forceLeader(replicaIn("east", 0))
 				returns = append(returns, hour)

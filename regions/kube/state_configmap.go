@@ -70,12 +70,9 @@ func (r stateStore) updateStateOnce(ctx context.Context, namespace, deployment s
 	if err != nil {
 		return err
 	}
-	if err := edit(&state); err != nil {
-		return err
-	}
-	data, err := encodeState(state, stored.Data)
+	data, err := editState(&state, stored.Data, edit)
 	if err != nil {
-		return fmt.Errorf("cluster %s: cannot encode the state ConfigMap of %s: %w", r.name, deployment, err)
+		return err
 	}
 	topologiesChanged := string(stored.BinaryData[stateKeyTopologies]) != string(state.Topologies)
 	if stored.ResourceVersion != "" && maps.Equal(data, stored.Data) && !topologiesChanged {
@@ -91,6 +88,30 @@ func (r stateStore) updateStateOnce(ctx context.Context, namespace, deployment s
 	}
 	metav1.SetMetaDataLabel(&stored.ObjectMeta, managedByLabel, ManagerQuorate)
 	return r.createOrUpdateConfigMap(ctx, stored)
+}
+
+// editState keeps the text of every key that edit leaves unchanged. Another version may encode it differently, and an admission policy
+// denies a schedule any change to most keys.
+func editState(state *regions.StateConfigMap, stored map[string]string, edit func(*regions.StateConfigMap) error) (
+	map[string]string, error,
+) {
+	before, err := encodeState(*state, stored)
+	if err != nil {
+		return nil, err
+	}
+	if err := edit(state); err != nil {
+		return nil, err
+	}
+	data, err := encodeState(*state, stored)
+	if err != nil {
+		return nil, err
+	}
+	for key, text := range stored {
+		if data[key] == before[key] {
+			data[key] = text
+		}
+	}
+	return data, nil
 }
 
 func (r stateStore) createOrUpdateConfigMap(ctx context.Context, stored *corev1.ConfigMap) error {
@@ -173,7 +194,7 @@ func encodeState(state regions.StateConfigMap, stored map[string]string) (map[st
 		}
 		encoded, err := json.MarshalIndent(key.field, "", " ")
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("cannot encode %s of the state ConfigMap: %w", key.name, err)
 		}
 		data[key.name] = string(encoded)
 	}

@@ -50,3 +50,16 @@ func TestStoredStateOfPostgresOpens(t *testing.T) {
 		})
 	}
 }
+
+func TestStateUpdateKeepsTheTextOfOtherKeys(t *testing.T) {
+	t.Parallel()
+	stored := map[string]string{
+		"inventory.json": "[ ]", "clusters.json": `{"eu1":"uid"}`, "database.json": `{"ofALaterVersion":true}`, "control.json": "{}",
+	}
+	state, err := stateStore{&connection{}}.decodeState(&corev1.ConfigMap{Data: stored})
+	assert.NilError(t, err)
+	data, err := editState(&state, stored, func(r *regions.StateConfigMap) error { r.Runs = "edited"; return nil })
+	assert.NilError(t, err)
+	stored[stateKeyRuns] = "edited"
+	assert.DeepEqual(t, data, stored)
+}

@@ -14,9 +14,11 @@ import (
 	"gotest.tools/v3/assert"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
@@ -178,6 +180,27 @@ func (d scheduled) expectOnlyAllowedAccess(tasks ...string) {
 			assert.NilError(d.t, err)
 			assert.Check(d.t, !review.Status.Allowed, "%s may %+v", task, request)
 		}
+		d.expectStateProtected(thief.CoreV1().ConfigMaps(database))
+	}
+}
+
+func (d scheduled) expectStateProtected(configMaps typedcorev1.ConfigMapInterface) {
+	for name, edit := range map[string]func(*corev1.ConfigMap){
+		"topologies": func(c *corev1.ConfigMap) { c.BinaryData = nil },
+		"added key":  func(c *corev1.ConfigMap) { c.Data["profile.json"] = "{}" },
+		"lost key":   func(c *corev1.ConfigMap) { delete(c.Data, "inventory.json") },
+		"edited key": func(c *corev1.ConfigMap) { c.Data["database.json"] = "{}" },
+		"immutable":  func(c *corev1.ConfigMap) { c.Immutable = new(true) },
+		"owner": func(c *corev1.ConfigMap) {
+			c.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: "gone", UID: "gone"}}
+		},
+	} {
+		state, err := configMaps.Get(d.t.Context(), "quorate-"+d.settings.Name, metav1.GetOptions{})
+		assert.NilError(d.t, err)
+		edit(state)
+		state.ResourceVersion = "" // a Job may be recording its result
+		_, err = configMaps.Update(d.t.Context(), state, metav1.UpdateOptions{DryRun: []string{metav1.DryRunAll}})
+		assert.Check(d.t, apierrors.IsForbidden(err) || apierrors.IsInvalid(err), "%s: %v", name, err)
 	}
 }
 
