@@ -32,6 +32,9 @@ func TestCertManagerRenewalIsDistributed(t *testing.T) {
 	d.forceCertManagerRenewal("ours", "ours")
 	d.forceCertManagerRenewal(mounted, issued)
 	d.forceCertManagerRenewal(regions.IssuedSecretName("managed", "client.root"), regions.StagingSecretName("managed", "client.root"))
+	if job := d.runRenewalJob("use1"); job.Code != 12 || !strings.Contains(job.Stderr, "ca-change-needs-approval") {
+		t.Errorf("a Job must refuse a new CA: %+v", job)
+	}
 	if d.certificateFromSecret("use1", mounted) != before {
 		t.Error("the replicas got a certificate from a CA that is not trusted yet")
 	}
@@ -50,6 +53,10 @@ func TestCertManagerRenewalIsDistributed(t *testing.T) {
 	operator.expectExit(0, "certs", "renew", "--auto-approve")
 	if got := d.certificateFromSecret("use1", mounted); got == before || got != d.certificateFromSecret("use1", issued) {
 		t.Error("the replicas did not get the certificates that cert-manager issued")
+	}
+	d.forceCertManagerRenewal(mounted, issued)
+	if job := d.runRenewalJob("usw1"); job.Code != 0 || d.certificateFromSecret("use1", mounted) != d.certificateFromSecret("use1", issued) {
+		t.Errorf("a Job did not distribute the certificates of the same CA: %+v", job)
 	}
 	d.expectEmptyPlan()
 	d.expectExit(0, "certs", "check")
@@ -86,7 +93,7 @@ func installWithCertManager(t *testing.T, name, issuer string) *testDeployment {
 	t.Helper()
 	d := newTestDeployment(t, sharedSandbox(t, "gate-on"), name)
 	d.writeTopology(func(s *topologySettings) {
-		s.TLS, s.Issuer, s.Soak, s.CanarySoak = "cert-manager", issuer, "100ms", "100ms"
+		s.TLS, s.Issuer, s.Soak, s.CanarySoak, s.Spec = "cert-manager", issuer, "100ms", "100ms", renewalSpec
 	})
 	d.startCertManager()
 	d.mustApply()

@@ -41,6 +41,7 @@ type topologySettings struct {
 	Storage                                string // volume size; empty: 1Gi
 	Class                                  string // StorageClass; empty: standard
 	Rollout                                string // additional lines of spec.rollout
+	Spec                                   string // additional lines of spec
 	PodRanges                              bool   // declare the sandbox's pod CIDRs
 	Replicas                               map[string]int
 }
@@ -83,7 +84,7 @@ spec:
       clusters: [{name: usw1, replicas: {{.Replicas.usw1}}, zones: [us-west1-a, us-west1-b, us-west1-c]{{if .PodRanges}}, podCIDRs: [10.64.0.0/16]{{end}}}]
     - name: europe-west1
       clusters: [{name: euw1, replicas: {{.Replicas.euw1}}, zones: [europe-west1-a, europe-west1-b, europe-west1-c]{{if .PodRanges}}, podCIDRs: [10.66.0.0/16]{{end}}}]
-`
+{{.Spec}}`
 
 // longStepTimeout is for steps that must not time out, even on a slow machine.
 const longStepTimeout = "5m"

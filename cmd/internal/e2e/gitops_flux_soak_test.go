@@ -73,11 +73,13 @@ func (r *reconciledRepository) changePolicy(verb string) {
 func TestGitOpsProceduresWithReconcilingFlux(t *testing.T) {
 	t.Parallel()
 	r := &reconciledRepository{gitOpsRepository: gitOpsRepository{newTestDeployment(t, sharedSandbox(t, "gate-on"), "reconciled")}}
+	r.settings.Spec = renewalSpec
 	r.changePolicy("create")
 	r.commitSpec("")
 	r.mustApply()
 	r.handOverReplicas()
 	r.addAndRemoveFields()
+	r.expectJobSurvivesSync()
 
 	r.kubectlIn("usw1", "", "patch", "statefulset", r.settings.Name, "--type", "merge", "-p", `{"spec":{"replicas":3}}`)
 	r.expectFluxSucceeds()
@@ -137,6 +139,21 @@ func (r *reconciledRepository) handOverReplicas() {
 	r.expectNoDriftOrWarnings()
 	podEvents.Close()
 	assert.DeepEqual(t, replicasWithRecreatedPods(podEvents), []string(nil))
+}
+
+// expectJobSurvivesSync checks that the controllers revert neither the tokens nor the record of a Job.
+func (r *reconciledRepository) expectJobSurvivesSync() {
+	for _, cluster := range clusterNames {
+		job := r.runRenewalJob(cluster)
+		assert.Equal(r.t, job.Code, 0, job.Stderr)
+	}
+	r.syncArgoCD()
+	r.expectFluxSucceeds()
+	for _, cluster := range clusterNames {
+		assert.Check(r.t, cmp.Contains(r.sandbox.kubectl(r.t, "", "--context", cluster, "-n", "quorate-"+r.settings.Name+"-jobs", "get",
+			"configmap", "quorate-renewal", "-o", `jsonpath={.data.jobs\.json}`), `"succeeded"`), cluster)
+	}
+	r.expectNoDriftOrWarnings()
 }
 
 // addAndRemoveFields removes fields that only the controllers own. Removing a default value restarts nothing.
