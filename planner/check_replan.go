@@ -15,7 +15,7 @@ const CodePlanChanged = "plan-changed"
 // Replan builds the plan for the same request from a new observation. A cluster that the plan skipped as unreachable is still skipped,
 // unless it is being removed or was declared lost, because that relies on its staying away. The plan must have a Request.
 func Replan(p *Plan, in Input) *Plan {
-	in.Observed = slices.Clone(in.Observed)
+	in.Observed, in.replanned = slices.Clone(in.Observed), p
 	for i, o := range in.Observed {
 		if p.SkipsAsUnreachable(o.Cluster) {
 			in.Observed[i] = Observation{

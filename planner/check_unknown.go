@@ -222,7 +222,12 @@ func (b *planBuilder) removeHeldSteps(ps *planState) {
 			continue
 		}
 		b.heldBack[s.ID] = why
-		if why.Step, why.Cluster, why.Summary = s.ID, s.Cluster, s.Summary; !s.Traits().IsAuxiliary {
+		if why.Step, why.Cluster, why.Summary = s.ID, s.Cluster, s.Summary; s.IsBatch() {
+			for _, id := range s.Disrupts {
+				why.Step, why.Summary = updateStepID(id), "Update "+id.String()
+				b.plan.Held = append(b.plan.Held, why)
+			}
+		} else if !s.Traits().IsAuxiliary {
 			b.plan.Held = append(b.plan.Held, why)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // joinNewMembers adds replicas to a database in which each new member must be registered.
 func joinNewMembers(ps *planState, b *planBuilder) {
-	for r := range replicasToAdd(ps, b, true) {
+	for _, r := range replicasToAdd(ps, b) {
 		step := joinStep(r, fmt.Sprintf("replicas %d → %d; %s", r.ordinal, r.ordinal+1, ps.describeJoin()))
 		if !deferIfClusterUnavailable(ps, b, step) {
 			addJoinStep(ps, b, step)

@@ -2,58 +2,104 @@ package planner
 
 import (
 	"fmt"
-	"iter"
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
-// scaleUp adds replicas to an initialised database, one at a time across all clusters. Each is ready, has DNS records and is a member
-// before the next starts.
+// scaleUp adds replicas to an initialised database. Each is ready, has DNS records and is a member before the next starts, unless they can
+// join together.
 func scaleUp(ps *planState, b *planBuilder) {
 	if ps.Topology.HasDynamicMembership() {
 		joinNewMembers(ps, b)
 		return
 	}
 	scalesDownAfter := len(ps.replicasToRemove()) > 0 && ps.chooseScaleDownPhase() == scaleDownLast
-	for r := range replicasToAdd(ps, b, ps.expandingRegions) {
-		step := startReplica(b, r, "Add", fmt.Sprintf("replicas %d → %d", r.ordinal, r.ordinal+1), false)
+	for queue, members := replicasToAdd(ps, b), len(b.members.Layout.Members); len(queue) > 0; {
+		r, wave := queue[0], ps.nextWave(b, queue, members)
+		var step string
+		if len(wave) > 1 {
+			step = startWave(b, wave)
+		} else {
+			step = startReplica(b, r, "Add", fmt.Sprintf("replicas %d → %d", r.ordinal, r.ordinal+1), false)
+		}
 		if scalesDownAfter || ps.expandingRegions {
-			b.applyMembershipChange(ps, []regions.ReplicaID{r.id()}, nil)
+			b.applyMembershipChange(ps, replicaIDs(wave), nil)
 		}
 		addHealthCheck(ps, b, step)
 		addSoak(b, step, ps.Topology.Spec.Rollout.SoakDuration())
+		queue = queue[len(wave):]
+		members += len(lists.Filter(wave, func(r replica) bool { return ps.Topology.IsVotingPool(r.pool.name) }))
 	}
 }
 
-// replicasToAdd yields the new replicas cluster by cluster. If evenly is set, the region with the fewest members gets the next one, so
-// that no region holds a majority of votes for longer than necessary.
-func replicasToAdd(ps *planState, b *planBuilder, evenly bool) iter.Seq[replica] {
+// nextWave returns the first replicas of the queue that join together, because none of them changes a quorum. They at most double the
+// number of members. A database with fewer members than its ranges need gives each new one a vote in all of them.
+func (ps *planState) nextWave(b *planBuilder, queue []replica, members int) []replica {
+	layout := b.members.Layout
+	voters := max(layout.Voters, layout.SystemVoters)
+	for _, rule := range layout.Replication {
+		voters = max(voters, rule.Voters)
+	}
+	placesVotersLater := layout.Model == regions.ModelRanges && ps.Profile.Hooks.Groups != nil && members >= voters && !ps.expandingRegions
+	wave := lists.TakeWhile(queue[:min(len(queue), members)], func(r replica) bool {
+		return (placesVotersLater || !ps.Topology.IsVotingPool(r.pool.name)) && r.pool.live != nil && r.pool.live.Parallel
+	})
+	return queue[:max(1, len(wave))]
+}
+
+// startWave scales each StatefulSet without waiting, and returns the ID of the step that then waits for all new replicas.
+func startWave(b *planBuilder, wave []replica) string {
+	var pools []*pool
+	for _, r := range wave {
+		if !slices.Contains(pools, r.pool) {
+			pools = append(pools, r.pool)
+		}
+	}
+	var step string
+	for i, p := range pools {
+		ids := replicaIDs(lists.Filter(wave, func(r replica) bool { return r.pool == p }))
+		last := ids[len(ids)-1]
+		step = last.Cluster + "/scale/" + last.Pod()
+		b.chainStep(Step{
+			ID: step, Kind: KindScale, Cluster: last.Cluster, Region: p.cluster.region, Summary: "Add " + JoinOrdinals(ids),
+			Why:     fmt.Sprintf("replicas %d → %d", ids[0].Ordinal, last.Ordinal+1),
+			Payload: Payload{Pool: p.name, Replicas: new(last.Ordinal + 1), Targets: ids, Wave: i + 1},
+		})
+	}
+	b.chainStep(Step{
+		ID: step + "/ready", Kind: KindWait, Summary: fmt.Sprintf("Wait for the %d new replicas to be ready", len(wave)),
+		Payload: Payload{Targets: replicaIDs(wave), Condition: ConditionReady},
+	})
+	return step + "/ready"
+}
+
+// replicasToAdd returns the new replicas. The region with the fewest members gets the next one, so that the regions grow in turn.
+func replicasToAdd(ps *planState, b *planBuilder) (out []replica) {
 	var queues [][]replica
+	members := map[string]int{}
 	for _, s := range ps.clusters {
 		if queue := ps.replicasBetween(s, ps.replicasToStartFirst, func(p *pool) int { return p.want }); !s.isUnavailable() &&
 			len(queue) > 0 {
-			queues = append(queues, queue)
+			queues, members[s.region] = append(queues, queue), b.countMembersInRegion(s.region)
 		}
 	}
-	return func(yield func(replica) bool) {
-		for len(queues) > 0 {
-			at := 0
-			for i, queue := range queues {
-				if evenly &&
-					b.countMembersInRegion(queue[0].pool.cluster.region) < b.countMembersInRegion(queues[at][0].pool.cluster.region) {
-					at = i
-				}
-			}
-			r := queues[at][0]
-			if queues[at] = queues[at][1:]; len(queues[at]) == 0 {
-				queues = slices.Delete(queues, at, at+1)
-			}
-			if !yield(r) {
-				return
+	for len(queues) > 0 {
+		at := 0
+		for i, queue := range queues {
+			own, best := queue[0].pool.cluster.region, queues[at][0].pool.cluster.region
+			if members[own] < members[best] || own == best && len(queue) > len(queues[at]) { // a region's clusters take turns too
+				at = i
 			}
 		}
+		out = append(out, queues[at][0])
+		members[queues[at][0].pool.cluster.region]++
+		if queues[at] = queues[at][1:]; len(queues[at]) == 0 {
+			queues = slices.Delete(queues, at, at+1)
+		}
 	}
+	return out
 }
 
 // replicasBetween returns a cluster's replicas between two counts per pool, in start order.

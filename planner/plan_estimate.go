@@ -140,7 +140,7 @@ func (p *Plan) estimateStepDuration(s Step, start time.Duration) (duration time.
 	switch {
 	case t.RetainsVolumes && s.Payload.Condition == "":
 		return start / 3, true // a pod terminates, and the step does not wait for a new one
-	case t.Replicas != "" && t.Replicas != EffectStops && len(s.Payload.Targets) == 0 && !s.Disruptive():
+	case t.Replicas != "" && t.Replicas != EffectStops && len(s.Payload.Targets) == 0 && !s.Disruptive(), s.Payload.Wave > 0:
 		return 0, false // a later step waits for the replicas
 	case s.Payload.Condition == ConditionRunning && !s.Disruptive():
 		return start / 2, true // becoming ready takes the other half

@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
+	"quorate.dev/quorate/internal/survival"
 	"quorate.dev/quorate/planner/database/accounts"
 	"quorate.dev/quorate/planner/database/archive"
 	"quorate.dev/quorate/planner/database/dbconfig"
@@ -35,6 +36,8 @@ type Input struct {
 	Replication []regions.ReplicationRule
 	// Placement is the progress of data placement across regions, or nil if it was not queried (see PlacementQuery).
 	Placement *regions.RangePlacement
+	// Groups are the replication groups, if an update may form batches.
+	Groups []survival.Group
 	// UserSecrets describes the user-managed Secrets of an adopted database before a multi-region expansion.
 	UserSecrets UserSecrets
 	// UpgradeBlockers are the upgrade blockers that the database reported, as sentences (see UpgradeBlockerQueries).
@@ -176,6 +179,8 @@ type Input struct {
 	KeepsScripts bool
 	// savedPlan is the reviewed plan, if this one executes it.
 	savedPlan *Plan
+	// replanned is the running plan, if this one is built to check it.
+	replanned *Plan
 }
 
 // Observation is the observed state of one cluster, or the reason why it could not be read.

@@ -35,7 +35,7 @@ func buildApplyRequest(in Input, request applyRequest, appliesDatabaseSettings b
 	last := slices.Concat([]planningPass{takeFirstBackup}, forRemainingClusters(finishReadReplicas), []planningPass{listDNSChanges})
 	return runPlanningPasses(ps.withMembershipChanges(), request,
 		slices.Concat(validationPasses(), first, forRemainingClusters(steps...), last),
-		summariseRemoval, requireRemovalApproval, recordScaleInState, noteLostRegions, noteStaleConfig, notePendingPodRestarts)
+		summariseRemoval, requireRemovalApproval, recordScaleInState, noteLostRegions, noteStaleConfig, notePendingPodRestarts, noteBatches)
 }
 
 // planningPass is one part of planning: it reads the planState and adds steps, notes or refusals to the planBuilder.
@@ -99,7 +99,7 @@ func repairPhase() []planningPass {
 	}
 }
 
-// updatePhase restarts the outdated replicas one at a time. It first does whatever makes those restarts safer.
+// updatePhase restarts the outdated replicas. It first does whatever makes those restarts safer.
 func updatePhase() []planningPass {
 	return []planningPass{
 		verifyRepairedLoadBalancers, checkRepositoryBeforeUpdate, changeLoadBalancers,

@@ -137,6 +137,7 @@ func EvidenceForApply(in Input) []evidence.Kind {
 		onlyIf(NeedsBackup(in), evidence.Backup), onlyIf(ps.notesLeaderDeviation(), evidence.Leadership),
 		onlyIf(ps.comparesConfiguration(), evidence.Configuration), ps.generatedSecretEvidence(), ps.archiveEvidence(),
 		ps.sicknessEvidence(ps.outdatedReplicaIDs()), ps.scriptsEvidence(), ps.proxiesEvidence(), ps.accountsEvidence(),
+		ps.groupsEvidence(),
 	)
 	kinds = append(kinds, lists.Difference(ps.upgradeRestartEvidence(), kinds)...)
 	return lists.Filter(kinds, func(k evidence.Kind) bool { return in.Evidence[k].Status == evidence.NotQueried })

@@ -175,7 +175,9 @@ func (ps *planState) recreatesDeletedObject(p *Plan, o ObjectChange) bool {
 }
 
 // isScaleUp reports whether a step adds new members, as opposed to installing or recovering replicas.
-func (p Payload) isScaleUp() bool { return p.Condition == ConditionReady && !p.Missing && !p.Together }
+func (p Payload) isScaleUp() bool {
+	return p.Wave > 0 || p.Condition == ConditionReady && !p.Missing && !p.Together
+}
 
 func (s Step) isScaleUp() bool {
 	return s.Traits().Replicas == EffectAdds && s.Traits().Undo == undoUpdate

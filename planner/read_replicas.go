@@ -218,7 +218,7 @@ func addReadReplicas(ps *planState, b *planBuilder) {
 	if b.plan.defers(configuredStep()) {
 		reason = cmp.Or(reason, "its replication slot is part of the database configuration, which could not be compared")
 	}
-	for r := range replicasToAdd(ps, b, false) {
+	for _, r := range replicasToAdd(ps, b) {
 		if reason != "" {
 			id := r.id()
 			b.deferStep(Step{ID: id.Cluster + "/scale/" + id.Pod(), Cluster: id.Cluster, Summary: "Add " + id.String()}, reason)

@@ -44,7 +44,7 @@ type Payload struct {
 	// scale: the replicas are already members, so no health check is needed first
 	Missing   bool                `json:"missing,omitempty"`
 	Partition *int                `json:"partition,omitempty"` // partition: the new partition
-	Ordinal   *int                `json:"ordinal,omitempty"`   // partition: the replica to update; absent when pinning
+	Ordinal   *int                `json:"ordinal,omitempty"`   // partition: the first replica to update; absent when pinning
 	Targets   []regions.ReplicaID `json:"targets,omitempty"`   // wait, verify-dns, init, replace, fault, heal, leave
 	// wait, scale, partition, replace, verify-dns: what completes the step; soak: what must stay true
 	Condition       Condition       `json:"condition,omitempty"`
@@ -138,6 +138,8 @@ type Payload struct {
 	// restart). OutOfOrder is set if the step updates it under OnDelete, because a higher ordinal is still outdated (partition).
 	Repairs    bool `json:"repairs,omitempty"`
 	OutOfOrder bool `json:"outOfOrder,omitempty"`
+	// Wave is the step's position, from 1, among those that add replicas together. The guard of the first covers them all (scale).
+	Wave int `json:"wave,omitempty"`
 	// LowersRetention is set if the new configuration expires backups earlier (hook HookConfigure).
 	LowersRetention bool `json:"lowersRetention,omitempty"`
 	// Provisional is set if the plan's settings come from scripts that an earlier step replaces (hook HookConfigure), or could not be

@@ -11,7 +11,7 @@ import (
 func (b *planBuilder) lowerGoalToAchievable(ps *planState) {
 	p, layout := &b.plan.Goal, b.members.Layout
 	layout.Replication = regions.RulesAfterRebalancing(layout.Replication) // unplaced ranges are a reason to wait
-	steady, updating := layout.FaultTolerance(nil), layout.WorstFaultTolerance(ps.Topology.Spec.Rollout.MaxUnavailable)
+	steady, updating := layout.FaultTolerance(nil), layout.WorstFaultTolerance(1)
 	p.Achievable = nil
 	if isLimited(steady, p.Failure) || isLimited(updating, p.WhileUpdating) {
 		p.Achievable = &AchievableGoal{Failure: steady.Cap(p.Failure), WhileUpdating: updating.Cap(p.WhileUpdating)}
@@ -57,7 +57,7 @@ func (p *Plan) DisruptionViolation(e regions.FaultTolerance) string {
 func noteAchievableGoal(ps *planState, b *planBuilder) bool {
 	p, layout := b.plan.Goal, b.members.Layout
 	layout.Replication = regions.RulesAfterRebalancing(layout.Replication)
-	steady, updating := layout.FaultTolerance(nil), layout.WorstFaultTolerance(ps.Topology.Spec.Rollout.MaxUnavailable)
+	steady, updating := layout.FaultTolerance(nil), layout.WorstFaultTolerance(1)
 	if !isLimited(steady, p.Failure) && !isLimited(updating, p.WhileUpdating) {
 		if p.Achievable != nil {
 			b.addNote(fmt.Sprintf("the survival goal is not met until this plan has finished. The database currently %s", p.SteadyState))

@@ -124,7 +124,7 @@ func (b *planBuilder) survivalGoalHint(ps *planState, s Step, e regions.FaultTol
 	down := lists.Filter(others, func(id regions.ReplicaID) bool { return b.members.Down[id] })
 	switch {
 	case isLimited && e.LimitedBy != "" && (e.IsLimitedBelow(b.plan.Goal.WhileUpdating) || !e.HasQuorum()):
-		return "restore any replicas that are down, lower rollout.maxUnavailable, or " + limitingRuleHint(b.members.Layout, limiting)
+		return "restore any replicas that are down, or " + limitingRuleHint(b.members.Layout, limiting)
 	case len(down) > 0:
 		return cmp.Or(ps.lostNodeHint(down), "recover the replicas that are down first ("+joinIDs(down)+"): `quorate apply` starts "+
 			"them, or says what they need. Alternatively, lower survive.whileUpdating in the topology")

@@ -3,21 +3,28 @@ package planner
 import (
 	"slices"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/regions"
 )
 
-// updateReplicas rolls out the desired template one replica at a time across all clusters, the canary first, with a health check and a
-// soak after each.
+// updateReplicas rolls out the desired template one replica or batch at a time across all clusters, with a health check and a soak after
+// each. The canaries come first, and restart alone.
 func updateReplicas(ps *planState, b *planBuilder) {
 	if ps.leavesDefaultsPending() {
 		return
 	}
 	due := ps.outdatedReplicas()
 	position := due.countUpdatedByRepair() // a deferred replica does not count as a canary
-	for i, r := range due.update {
+	for queue := due.update; len(queue) > 0; {
+		r, batch := queue[0], queue[:1]
 		step := updateStep(r, updateReason(r))
 		if position < ps.Topology.Spec.Rollout.Canary.Replicas {
 			step.Why = "canary; " + step.Why
+		} else if batch = nextBatch(ps, b, queue); len(batch) > 1 {
+			step = asBatch(step, batch, queue)
+		}
+		if queue = queue[1:]; len(batch) > 1 {
+			queue = lists.Difference(queue, batch)
 		}
 		if ps.Profile.Hooks.LeadershipTransfer.CanTransfer() {
 			step.Why += "; transfers leadership first if it is the leader"
@@ -28,7 +35,7 @@ func updateReplicas(ps *planState, b *planBuilder) {
 		addHealthCheck(ps, b, step.ID)
 		addSoak(b, step.ID, ps.soakDuration(position))
 		position++
-		if !slices.ContainsFunc(due.update[i+1:], func(o replica) bool { return o.pool == r.pool }) {
+		if !slices.ContainsFunc(queue, func(o replica) bool { return o.pool == r.pool }) {
 			pinPoolPartition(ps, b, r.pool) // now, because the other clusters may take hours
 		}
 	}

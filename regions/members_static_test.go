@@ -45,7 +45,6 @@ func TestEtcdTopologyValidation(t *testing.T) {
 		validEtcdSpec + "\n  survive: {model: ranges}":                                       "model-mismatch",
 		validEtcdSpec + "\n  survive: {voters: 3}":                                           "voters-mismatch",
 		validEtcdSpec + "\n  survive: {failure: region, whileUpdating: region}":              "update-promise-not-kept",
-		validEtcdSpec + "\n  survive: {failure: zone}\n  rollout: {maxUnavailable: 3}":       "max-unavailable-breaks-quorum",
 		strings.Replace(validEtcdSpec, "  image: example.com/etcd:v3.6.16", "  image: A", 1): "invalid-image",
 	} {
 		_, problems := parseEtcdTopology(spec)

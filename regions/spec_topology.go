@@ -224,7 +224,7 @@ type Survive struct {
 	// the number of voting replicas for each piece of data (the replication factor). Default: the number that the survival goal
 	// requires.
 	Voters int `yaml:"voters,omitempty" json:"voters,omitempty"`
-	// the largest failure domain whose loss the database must tolerate while maxUnavailable replicas are down for an update. Default:
+	// the largest failure domain whose loss the database must tolerate while replicas are down for an update. Default:
 	// the largest that the layout tolerates in that state.
 	WhileUpdating Failure `yaml:"whileUpdating,omitempty" json:"whileUpdating,omitempty"`
 	// Model is the quorum model used to compute fault tolerance: one group in which every replica votes (quorum-group), or many groups

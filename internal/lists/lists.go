@@ -49,3 +49,13 @@ func SortedUnique[E cmp.Ordered](list []E) []E {
 	slices.Sort(out)
 	return slices.Compact(out)
 }
+
+// TakeWhile returns the elements before the first that does not match. The result shares the list's array.
+func TakeWhile[E any](list []E, matches func(E) bool) []E {
+	for i, element := range list {
+		if !matches(element) {
+			return list[:i]
+		}
+	}
+	return list
+}

@@ -17,6 +17,9 @@ type Hooks struct {
 	Replication *Replication `yaml:"replication"`
 	// Placement counts the ranges that depend on one region. Like MemberIdentity, it is not part of the digest.
 	Placement *RangePlacementQuery `yaml:"placement" json:"-"`
+	// Groups lists the voters of each replication group, so that the replicas of an availability zone may restart together. Like
+	// MemberIdentity, it is not part of the digest.
+	Groups *GroupsQuery `yaml:"groups" json:"-"`
 	// Voters counts the voting members of a database with a single quorum group.
 	Voters *VoterCountQuery `yaml:"voters"`
 	// Backup reads the completion time of the latest backup, in Unix seconds. It yields no value if there is no backup.

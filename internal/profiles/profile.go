@@ -19,6 +19,8 @@ type Profile struct {
 	CompatibleDigests []string `yaml:"compatibleDigests"`
 	// Model is the database's quorum model. With "none", the topology must specify it.
 	Model survival.Model `yaml:"model"`
+	// SingleGroup declares that all data is in one quorum group, so that several replicas may restart together.
+	SingleGroup bool `yaml:"singleGroup" json:"-"`
 	// Container is the name of the database container. It is empty if the user base defines it.
 	Container string `yaml:"container"`
 	// Ports are the Service ports by name.

@@ -100,7 +100,7 @@ func (d Profile) Validate() []error {
 		errs = append(errs, v.validate("hooks.voters", d.SeedPort)...)
 	}
 	errs = append(errs, d.Hooks.validateDrillAndCapacityHooks(d.SeedPort)...)
-	errs = append(errs, d.Hooks.validatePlacement(d.SeedPort)...)
+	errs = slices.Concat(errs, d.Hooks.validatePlacement(d.SeedPort), d.validateGroups())
 	errs = append(errs, d.Hooks.OwnStatus.validate("hooks.ownStatus", d.SeedPort)...)
 	if d.Client != nil {
 		errs = append(errs, validateInvocation("client", d.Client.Argv, d.Client.Container, nil)...)

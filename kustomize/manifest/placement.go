@@ -176,5 +176,5 @@ func WorstCaseLayout(t *regions.Topology, built map[string][]map[string]any) reg
 // GuaranteedSurvival returns the survival goal, lowered to what a layout tolerates in steady state and during an update.
 func GuaranteedSurvival(t *regions.Topology, layout regions.Layout) (steadyState, whileUpdating regions.Failure) {
 	s := t.Spec.Survive
-	return layout.FaultTolerance(nil).Cap(s.Failure), layout.WorstFaultTolerance(t.Spec.Rollout.MaxUnavailable).Cap(s.WhileUpdating)
+	return layout.FaultTolerance(nil).Cap(s.Failure), layout.WorstFaultTolerance(1).Cap(s.WhileUpdating)
 }

@@ -133,6 +133,8 @@ func (x *planExecution) runStep(ctx context.Context, s planner.Step) error {
 
 func newUpdatePartitionAction(base stepBase) stepAction {
 	switch {
+	case base.step.IsBatch():
+		return updateBatchStep{updateReplicaStep{base}}
 	case base.step.Payload.Ordinal != nil:
 		return newUpdateReplicaAction(base)
 	case base.step.Payload.Release:

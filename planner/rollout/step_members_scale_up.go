@@ -3,13 +3,14 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
 
-// scaleUpStep raises a pool's replica count. During an installation the replicas start together; later they are added one at a time, and
-// the step finishes when the new one is ready. Without a condition, it finishes after the write.
+// scaleUpStep raises a pool's replica count. During an installation the replicas start together; later the step passes the guard, and
+// finishes when the new one is ready. Without a condition, it finishes after the write.
 type scaleUpStep struct{ stepBase }
 
 func (s scaleUpStep) isAlreadyDone(ctx context.Context) (bool, string) {
@@ -50,6 +51,9 @@ func (s scaleUpStep) performStep(ctx context.Context) error {
 	if err := s.dnsChecker().waitUntilNamesAreKnown(ctx, s.step.Payload.Targets); err != nil {
 		return err
 	}
+	if s.step.Payload.Wave > 1 && !slices.Contains(s.run.Topology.Spec.Rollout.Approve, s.step.Region) {
+		return s.statefulSetClient().retryOnFreshStatefulSet(ctx, s.step.Payload.Pool, s.scaleUpIfNeeded)
+	}
 	return s.disruptionGuard().runWhenSafe(ctx, nil, func(ctx context.Context, seen clusterSnapshot) error {
 		sts, err := requireStatefulSet(seen, s.step.Cluster, s.step.Payload.Pool)
 		if err != nil {
@@ -65,8 +69,8 @@ func (s scaleUpStep) scaleUpIfNeeded(ctx context.Context, seen clusterSnapshot, 
 	switch {
 	case sts.Replicas >= want:
 		return nil
-	case !s.run.plan.Lifecycle().IsNew() && !s.step.Payload.Together && sts.Replicas != want-1:
-		return stalePlanError(fmt.Sprintf("StatefulSet %s/%s now has only %d replicas, so this step would add several replicas at once",
+	case !s.run.plan.Lifecycle().IsNew() && !s.step.Payload.Together && sts.Replicas < want-max(1, len(s.step.Payload.Targets)):
+		return stalePlanError(fmt.Sprintf("StatefulSet %s/%s now has only %d replicas, so this step would add more replicas than planned",
 			s.step.Cluster, sts.Name, sts.Replicas))
 	}
 	return s.setReplicaCount(ctx, seen, sts, want)

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/regions/replicas"
 )
 
-// updateReplicaStep updates one replica by lowering its pool's partition to its ordinal.
+// updateReplicaStep updates its targets, usually one, by lowering their pool's partition to the lowest ordinal.
 type updateReplicaStep struct{ stepBase }
 
 func (u updateReplicaStep) targetReplica() regions.ReplicaID { return u.step.Payload.Targets[0] }
@@ -24,18 +24,19 @@ func (u updateReplicaStep) isAlreadyDone(ctx context.Context) (bool, string) {
 	}
 	state := v.states[u.step.Cluster]
 	sts := planner.FindStatefulSet(state, u.step.Payload.Pool)
-	if sts == nil || describeRevisionMismatch(state, u.targetReplica()) != "" || planner.ReadinessBlocker(state, u.targetReplica(),
-		planner.ConditionReady) != "" {
+	if sts == nil || slices.ContainsFunc(u.step.Payload.Targets, func(id regions.ReplicaID) bool {
+		return describeRevisionMismatch(state, id) != "" || planner.ReadinessBlocker(state, id, planner.ConditionReady) != ""
+	}) {
 		return false, ""
 	}
 	if len(u.dnsChecker().describePendingRecords(ctx, v, u.step.Payload.Targets)) > 0 {
 		return false, ""
 	}
-	return true, u.targetReplica().String() + " already runs revision " + sts.UpdateRevision
+	return true, planner.JoinOrdinals(u.step.Payload.Targets) + " already runs revision " + sts.UpdateRevision
 }
 
 func (u updateReplicaStep) performStep(ctx context.Context) error {
-	return u.disruptionGuard().prepareAndRunWhenSafe(ctx, u.step.Disrupts, u.preparationFunc(), func(ctx context.Context,
+	err := u.disruptionGuard().prepareAndRunWhenSafe(ctx, u.step.Disrupts, u.preparationFunc(), func(ctx context.Context,
 		seen clusterSnapshot,
 	) error {
 		sts, err := requireStatefulSet(seen, u.step.Cluster, u.step.Payload.Pool)
@@ -43,7 +44,7 @@ func (u updateReplicaStep) performStep(ctx context.Context) error {
 			return err
 		}
 		state := seen.states[u.step.Cluster]
-		if describeRevisionMismatch(state, u.targetReplica()) == "" {
+		if u.areTargetsUpdated(seen) {
 			return nil // already updated; verifyStep waits for the replica
 		}
 		if sts.ObservedGeneration < sts.Generation {
@@ -55,11 +56,24 @@ func (u updateReplicaStep) performStep(ctx context.Context) error {
 		}
 		return u.statefulSetClient().setReplicasAndPartition(ctx, seen, sts, sts.Replicas, partition)
 	})
+	if err != nil || !u.step.IsBatch() {
+		return err
+	}
+	return u.deleteReleasedPods(ctx)
+}
+
+func (u updateReplicaStep) areTargetsUpdated(v clusterSnapshot) bool {
+	return !slices.ContainsFunc(u.step.Payload.Targets, func(id regions.ReplicaID) bool {
+		return describeRevisionMismatch(v.states[id.Cluster], id) != ""
+	})
 }
 
 // preparationFunc returns the function that transfers leadership and updates member addresses before the target is taken down. It returns
 // nil if neither applies, or the database is not initialised.
 func (u updateReplicaStep) preparationFunc() func(context.Context, clusterSnapshot) error {
+	if u.step.IsBatch() {
+		return u.prepareBatch
+	}
 	if u.run.Profile.Hooks.LeadershipTransfer == nil && !u.managesMemberAddresses() || u.skips(disruption.MoveLeader) {
 		return nil
 	}
@@ -77,16 +91,16 @@ func (u updateReplicaStep) preparationFunc() func(context.Context, clusterSnapsh
 	}
 }
 
-// partitionForTarget returns a partition at which the controller replaces only the target: the current one if it qualifies, otherwise the
-// target's ordinal.
+// partitionForTarget returns a partition at which the controller replaces only the targets: the current one if it qualifies, otherwise the
+// lowest target's ordinal.
 func (u updateReplicaStep) partitionForTarget(state regions.ClusterState, sts *regions.StatefulSetState) (int, error) {
-	target := u.targetReplica()
+	target := u.step.Payload.Targets[len(u.step.Payload.Targets)-1]
 	partition := min(sts.Partition, target.Ordinal)
 	for ordinal := partition; ordinal < sts.Replicas; ordinal++ {
 		id := regions.ReplicaID{Cluster: target.Cluster, Pool: target.Pool, Ordinal: ordinal}
 		pod := planner.FindPod(state, id)
 		switch {
-		case pod == nil || pod.Revision == sts.UpdateRevision || id == target:
+		case pod == nil || pod.Revision == sts.UpdateRevision || slices.Contains(u.step.Payload.Targets, id):
 		case ordinal > target.Ordinal && u.step.Payload.ReadReplica && !pod.IsUp(): // nothing is lost if its controller replaces it
 		case ordinal > target.Ordinal:
 			return 0, stalePlanError(fmt.Sprintf("cannot update only %s: pod %s has a higher ordinal and is also outdated, so the "+

@@ -20,7 +20,7 @@ type UpdateStrategySwitcher interface {
 // restoreStrategyTimeout limits the attempt to restore the update strategy after the run was interrupted.
 const restoreStrategyTimeout = 20 * time.Second
 
-// updateOutOfOrderStep updates a replica while higher ordinals stay outdated. Under OnDelete, the controller restarts no pod, and creates
+// updateOutOfOrderStep updates replicas while higher ordinals stay outdated. Under OnDelete, the controller restarts no pod, and creates
 // the deleted one from the latest template. That state is as safe as a pinned partition, so the run can be killed at any point.
 type updateOutOfOrderStep struct{ updateReplicaStep }
 
@@ -32,10 +32,10 @@ func newUpdateReplicaAction(b stepBase) stepAction {
 }
 
 func (u updateOutOfOrderStep) performStep(ctx context.Context) error {
-	err := u.disruptionGuard().prepareAndRunWhenSafe(ctx, u.step.Disrupts, u.prepareDeletion, u.deleteOutdatedPod)
+	err := u.disruptionGuard().prepareAndRunWhenSafe(ctx, u.step.Disrupts, u.prepareDeletion, u.deleteUnderOnDelete)
 	if err == nil {
 		err = u.waiter().waitWithFreshRead(ctx, waitSpec{
-			clusters: []string{u.step.Cluster}, timeout: u.waitTimeout(), pending: u.describePendingPod,
+			clusters: []string{u.step.Cluster}, timeout: u.waitTimeout(), pending: u.describePendingPods,
 		})
 	}
 	if err == nil && u.awaitsMembership() {
@@ -68,7 +68,7 @@ func (u updateOutOfOrderStep) verifyStep(ctx context.Context) error {
 func (u updateOutOfOrderStep) prepareDeletion(ctx context.Context, seen clusterSnapshot) error {
 	id := u.targetReplica()
 	switch {
-	case describeRevisionMismatch(seen.states[id.Cluster], id) == "":
+	case u.areTargetsUpdated(seen):
 		return nil
 	case awaitsLowerOrdinal(seen, id):
 		return pendingError("the replicas below " + id.String() + " to become ready (podManagementPolicy OrderedReady)")
@@ -102,25 +102,15 @@ func (u updateOutOfOrderStep) switchToOnDelete(ctx context.Context, seen cluster
 	return switched
 }
 
-func (u updateOutOfOrderStep) deleteOutdatedPod(ctx context.Context, seen clusterSnapshot) error {
+func (u updateOutOfOrderStep) deleteUnderOnDelete(ctx context.Context, seen clusterSnapshot) error {
 	sts, err := requireStatefulSet(seen, u.step.Cluster, u.step.Payload.Pool)
 	if err != nil {
 		return err
 	}
-	r := seen.replica(u.targetReplica())
-	switch {
-	case !r.IsLive() || r.Update == replicas.Current:
-		return nil
-	case !sts.OnDelete:
+	if !sts.OnDelete && len(u.outdatedTargets(seen)) > 0 {
 		return u.strategyRevertedError()
 	}
-	if err := u.run.checkTemplateUnchanged(u.step.Cluster, sts); err != nil {
-		return err
-	}
-	if err := u.journalIntent(ctx, u.step.Summary, seen); err != nil {
-		return err
-	}
-	return u.statefulSetClient().deletePod(ctx, *r.Pod)
+	return u.deleteOutdatedPods(ctx, seen)
 }
 
 func (u updateOutOfOrderStep) strategyRevertedError() error {
@@ -128,15 +118,18 @@ func (u updateOutOfOrderStep) strategyRevertedError() error {
 		"it, suspend reconciliation", u.step.Cluster, u.step.Payload.Pool))
 }
 
-// describePendingPod waits only for the new pod to exist, which fixes its template.
-func (u updateOutOfOrderStep) describePendingPod(_ context.Context, v clusterSnapshot) ([]string, error) {
-	switch r := v.replica(u.targetReplica()); {
-	case r.Set != nil && r.IsLive() && r.Update == replicas.Current:
-		return nil, nil
-	case r.Set != nil && !r.Set.OnDelete:
-		return nil, u.strategyRevertedError()
+// describePendingPods waits only for the new pods to exist, which fixes their template.
+func (u updateOutOfOrderStep) describePendingPods(_ context.Context, v clusterSnapshot) (missing []string, _ error) {
+	for _, id := range u.step.Payload.Targets {
+		switch r := v.replica(id); {
+		case r.Set != nil && r.IsLive() && r.Update == replicas.Current:
+		case r.Set != nil && !r.Set.OnDelete:
+			return nil, u.strategyRevertedError()
+		default:
+			missing = append(missing, "pod "+id.String()+" to be recreated from the new pod template")
+		}
 	}
-	return []string{"pod " + u.targetReplica().String() + " to be recreated from the new pod template"}, nil
+	return missing, nil
 }
 
 // restoreStrategy also pins the partition if another client has reverted the strategy without one.

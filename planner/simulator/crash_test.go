@@ -111,7 +111,7 @@ func (r writeRecorder) sampleCrashPoints(f writeFault, stride int) []crashPoint 
 
 // After a crash before or after any write, re-running the command leads to the same state.
 func TestCrashAtEveryWrite(t *testing.T) {
-	runCrashTests(t, slices.Concat(applyCases(), rollbackAndOutageCases(), maintenanceCases()), 23, []writeFault{
+	runCrashTests(t, slices.Concat(applyCases(), rollbackAndOutageCases(), maintenanceCases(), batchCases()), 23, []writeFault{
 		faultCrashBeforeWrite,
 		faultCrashAfterWrite,
 	}, func(f *testSimulator, k commandCase) *preparedRun {

@@ -60,6 +60,9 @@ func (d *fakeCockroachDB) runStatement(id regions.ReplicaID, argv []string) roll
 	if strings.Contains(statement, "gossip_liveness") {
 		return rollout.ExecResult{Stdout: d.formatMembership()}
 	}
+	if strings.Contains(statement, "AS lagging") {
+		return d.listGroups()
+	}
 	if strings.Contains(statement, "ranges_no_leases") {
 		return resultWithLines("ranges", strconv.Itoa(countRanges(d.sim.currentVoters().DependentOnOneRegion())))
 	}

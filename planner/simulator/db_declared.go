@@ -76,7 +76,7 @@ func (d *fakeDeclared) replication() judge.Config {
 	if goal := d.sim.topology.Spec.Survive; goal.Model == regions.ModelRanges {
 		return d.rangeRules(max(1, goal.Voters), d.systemVoters)
 	}
-	return judge.Config{}
+	return judge.Config{Groups: d.groups}
 }
 
 func (d *fakeDeclared) voterCount() int {

@@ -107,6 +107,8 @@ func (d *fakeDeclared) execWithQuorum(id regions.ReplicaID, verb string, args []
 	switch verb {
 	case verbHealth, verbList:
 		return d.listMembers()
+	case verbGroups:
+		return d.listGroups()
 	case verbTransfer:
 		return d.transferLeadership(id, args)
 	case verbCheckTakeOver, verbTakeOver:

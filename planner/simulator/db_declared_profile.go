@@ -23,7 +23,7 @@ const (
 	verbRead, verbNoQuorum                = "read", "no-quorum"
 	verbIdentity, verbVersion             = "identity", "version"
 	verbDiagnose, verbImport              = "diagnose", "import"
-	verbList, verbCaughtUp                = "list", "caught-up"
+	verbList, verbCaughtUp, verbGroups    = "list", "caught-up", "groups"
 	verbRegister, verbPromote, verbRemove = "register", "promote", "remove"
 	verbDrain, verbRemaining, verbUndrain = "drain", "remaining", "undrain"
 )
@@ -93,6 +93,9 @@ func simulatedHooks(declared profiles.Hooks) profiles.Hooks {
 	}
 	out.Acknowledgements = simulatedHook(declared.Acknowledgements, verbAcknowledgements)
 	out.Diagnosis = simulatedHook(declared.Diagnosis, verbDiagnose)
+	if groups := declared.Groups; groups != nil {
+		out.Groups = &profiles.GroupsQuery{Hook: *simulatedHook(&groups.Hook, verbGroups), RunOn: groups.RunOn}
+	}
 	if declared.HealthCheck != nil {
 		out.HealthCheck = &profiles.HealthCheck{Interval: declared.HealthCheck.Interval, Tables: []profiles.HealthTable{{
 			Name: "members", Argv: []string{simulatedProgram, verbHealth}, Timeout: simulatedTimeout, Format: profiles.FormatJSON,
@@ -217,6 +220,7 @@ func assumedBehaviour(t *regions.Topology, p profiles.Profile) []string {
 		{p.Hooks.HealthCheck == nil, "a ready replica is healthy, because the profile has no health check"},
 		{p.Hooks.HealthCheck != nil, "a restarted replica catches up within seconds"},
 		{p.Hooks.LeadershipTransfer != nil && p.Hooks.Acknowledgements == nil, "there is one leader"},
+		{p.Hooks.Groups != nil && t.Spec.Rollout.MaxUnavailable > 1, "each replication group is spread over the availability zones"},
 		{p.Hooks.Acknowledgements != nil, "a commit needs the leader and one follower"},
 		{p.Members.PreAdd == nil && p.Members.PostAdd == nil, "a new replica joins by itself"},
 		{p.Upgrade.Version != nil || p.Upgrade.Finalization != nil, "the data has the version of the oldest replica's image"},

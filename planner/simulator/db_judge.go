@@ -1,10 +1,14 @@
 package simulator
 
 import (
+	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
+	"quorate.dev/quorate/planner/rollout"
 	"quorate.dev/quorate/planner/simulator/judge"
 	"quorate.dev/quorate/regions"
 )
@@ -122,3 +126,17 @@ func (d *databaseState) countUnderReplicatedRanges(at time.Time) int {
 
 // countRanges converts a share of all ranges to a number.
 func countRanges(share float64) int { return int(math.Ceil(share * rangeReplicasPerNode)) }
+
+// listGroups prints the output of hooks.groups.
+func (d *databaseState) listGroups() rollout.ExecResult {
+	lines, behind := []string{"name,voters,lagging"}, d.underReplicatingAt(d.sim.now())
+	for i, group := range d.sim.currentVoters().Groups() {
+		voters := lists.Map(group, func(member int) *databaseMember { return d.members[member] })
+		lagging := lists.Filter(voters, func(e *databaseMember) bool {
+			return slices.Contains(behind, e.replica) || d.laggingInGroups[e.replica]
+		})
+		lines = append(lines, fmt.Sprintf("group-%d,%s,%s", i, strings.Join(lists.Map(voters, (*databaseMember).decimalID), " "),
+			strings.Join(lists.Map(lagging, (*databaseMember).decimalID), " ")))
+	}
+	return resultWithLines(lines...)
+}

@@ -24,6 +24,9 @@ type databaseState struct {
 	staleDNS        staleDNSServer
 	execDenied      map[regions.ReplicaID]bool // replicas in which exec fails
 	partitioned     map[regions.ReplicaID]bool // ready replicas that no other member can reach
+	// groups are the replication groups of a database without range rules. laggingInGroups lag there, unseen by the health check.
+	groups          [][]int
+	laggingInGroups map[regions.ReplicaID]bool
 	judgedVoters
 }
 

@@ -113,7 +113,7 @@ func (r *simulatedRun) checkGoalWhileUpdating(step planner.Step, id regions.Repl
 	}
 	isDown := func(i int) bool {
 		e := f.database.members[i]
-		return e == target || !e.wasLive && f.since(e.wentDownAt) > decisionWindow
+		return e == target || step.IsBatch() && f.isStopping(e) || !e.wasLive && f.since(e.wentDownAt) > decisionWindow
 	}
 	if !f.currentVoters().ToleratesLoss(domainOf(goal), isDown) {
 		f.reportViolation("%s was restarted, although the database does not tolerate the loss of a %s without it", id, goal)

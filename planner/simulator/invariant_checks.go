@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout/journal"
 	"quorate.dev/quorate/regions"
@@ -23,8 +24,9 @@ type invariantChecker struct {
 	lastDisruptingRun  string
 	maxDown            int // the most replicas that were down at once
 	hasHealthCheck     bool
-	skipsHealthCheck   map[string]bool // by run: the user has confirmed that no replica can pass it
-	restartingReader   struct {        // the read replica that a run took down last
+	batch              []regions.ReplicaID // the targets of the latest disruptive write's step
+	skipsHealthCheck   map[string]bool     // by run: the user has confirmed that no replica can pass it
+	restartingReader   struct {            // the read replica that a run took down last
 		id  regions.ReplicaID
 		run string
 	}
@@ -103,7 +105,9 @@ func (i *invariantChecker) checkPodTakedown(p *fakePod, cause string) {
 	i.checkDisruptionBudget(p)
 	// An external disruption after the decision may delay the controller, but does not stop it.
 	quiet := i.lastExternalChange.Before(p.lastWritten.Add(-2 * time.Second))
-	if under := slices.DeleteFunc(i.sim.database.underReplicatingAt(i.sim.now()), i.isLostOrEvacuated); quiet && i.hasHealthCheck &&
+	mates := i.downInBatchOf(p.id)
+	under := lists.Difference(slices.DeleteFunc(i.sim.database.underReplicatingAt(i.sim.now()), i.isLostOrEvacuated), mates)
+	if quiet && i.hasHealthCheck &&
 		slices.ContainsFunc(under, i.sim.holdsVoters) && !i.isOnlyLaggingStandby(p.id, under) {
 		i.reportViolation("%s was taken down while ranges were under-replicated", p.id)
 	}
@@ -112,7 +116,9 @@ func (i *invariantChecker) checkPodTakedown(p *fakePod, cause string) {
 	}
 	i.checkNoMembershipChange(p)
 	i.checkReschedulable(p)
-	i.checkSoakElapsed(p)
+	if len(mates) == 0 {
+		i.checkSoakElapsed(p)
+	}
 	i.sim.fakeDB.checkDisruption(p)
 	i.checkQuorumPreserved(p)
 	i.disruptionOrder = append(i.disruptionOrder, p.id)
@@ -200,16 +206,16 @@ func (r *simulatedRun) checkDisruptionDecision(cluster, op string, targets []reg
 	if !r.mustRestartInTurn(targets) {
 		return
 	}
-	if len(targets) > 1 {
-		r.sim.reportViolation("%s restarts several replicas at once: %v", op, targets)
-	}
 	intent, found := r.lastIntent(cluster)
 	if !found {
 		r.sim.reportViolation("%s was not written to the journal first", op)
 		return
 	}
+	r.checkBatch(r.steps[intent.Step], op, targets)
+	for _, id := range targets {
+		r.expectStop(id)
+	}
 	r.checkGoalWhileUpdating(r.steps[intent.Step], targets[0])
-	r.expectStop(targets[0])
 	others, repairing := 0, true // the target and all other down replicas fail to start
 	named := false               // the user named the target, which is down
 	for _, name := range r.activeClusters() {
@@ -285,7 +291,7 @@ func (r *simulatedRun) checkScaleUpDecision(cluster, op string) {
 	intent, found := r.lastIntent(cluster)
 	step := r.steps[intent.Step]
 	if !r.sim.database.initialised || !found || r.isInstallation || r.mayStartManyReplicas(intent) || step.Payload.Missing ||
-		step.Payload.Replaces || r.sim.topology.IsReadPool(step.Payload.Pool) {
+		step.Payload.Replaces || r.sim.topology.IsReadPool(step.Payload.Pool) || step.Payload.Wave > 1 {
 		return
 	}
 	for _, name := range r.activeClusters() {

@@ -97,6 +97,12 @@ func runRandomHistory(t *testing.T, seed uint64, faults int) {
 			one.replicas = fiveReplicaCounts()
 		}
 		commands = []testTopology{one, one.withImage(imageBroken), one.withImage(etcdImageV2)}
+	case seed%10 == 4:
+		one := zonedCockroach(imageV1).withReplicas(5, 4, 4)
+		commands = []testTopology{one, one.withImage(imageV2), one.withImage(imageV2).withReplicas(7, 6, 6)}
+	case seed%10 == 7:
+		one := sevenMemberEtcd(etcdImageV1, regions.FailureNode)
+		commands = []testTopology{one, one.withImage(imageBroken), one.withImage(etcdImageV2)}
 	case seed%10 == 2:
 		one := postgresTopology()
 		commands = []testTopology{one, one.withParameter("200"), withCure(one)}

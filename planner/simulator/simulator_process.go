@@ -328,7 +328,7 @@ func (r *simulatedRun) checkRolloutChange(s *fakeStatefulSet, op string, replica
 		return
 	}
 	if intent, _ := r.lastIntent(cluster); r.sim.database.initialised && !r.isInstallation && replicas > s.spec.replicas+1 &&
-		!r.mayStartManyReplicas(intent) {
+		!r.mayStartManyReplicas(intent) && !r.mayJoinTogether(r.steps[intent.Step]) {
 		r.sim.reportViolation("%s adds several replicas at once", op)
 	}
 	r.checkReplicaCountChange(s, replicas)

@@ -27,7 +27,7 @@ func (b *proposalBuilder) strongestSurvivalGoal(draft *regions.Topology) surviva
 	}
 	s := draft.Spec.Survive
 	layout := regions.DeclaredLayout(draft) // the defaults ignore the system ranges
-	s.Failure, s.WhileUpdating = layout.StrongestGoal(s.Failure), layout.LargestTolerated(draft.Spec.Rollout.MaxUnavailable)
+	s.Failure, s.WhileUpdating = layout.StrongestGoal(s.Failure), layout.LargestTolerated(1)
 	p := survivalGoal{failure: s.Failure, whileUpdating: s.WhileUpdating, voters: s.Voters}
 	replicas := 0
 	zones := map[[2]string]bool{} // zone names are unique only within a region

@@ -67,7 +67,7 @@ func assertValidTopologyInvariants(t *testing.T, topology *regions.Topology) {
 		t.Fatalf("survival goal %s is not met", s.Survive.Failure)
 	}
 	if s.Survive.WhileUpdating != regions.FailureNone &&
-		!regions.DeclaredLayout(topology).WorstFaultTolerance(s.Rollout.MaxUnavailable).Survives[s.Survive.WhileUpdating] {
+		!regions.DeclaredLayout(topology).WorstFaultTolerance(1).Survives[s.Survive.WhileUpdating] {
 		t.Fatalf("survival goal %s while updating is not met", s.Survive.WhileUpdating)
 	}
 	if s.DNS.TTLDuration() <= 0 || s.Rollout.TimeoutDuration() <= 0 || len(s.Rollout.Order) != len(s.Regions) {

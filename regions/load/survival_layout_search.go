@@ -21,20 +21,18 @@ const (
 // layoutSearch finds the smallest change with which a topology meets its survival goals.
 //
 // The size of a change is the number of replicas, zones and regions that it adds; a replica in a new region gets its own zone at no cost.
-// Among changes of equal size, the one that changes fewer settings wins. The settings are a lower maxUnavailable (only for the goal while
-// updating) and the number of voters (only for model ranges).
+// Among changes of equal size, one that keeps the number of voters wins.
 type layoutSearch struct {
 	t             *regions.Topology
 	failure       regions.Failure // the goal in steady state, if any
-	whileUpdating regions.Failure // the goal with maxUnavailable replicas down, if any
+	whileUpdating regions.Failure // the goal with one replica down, if any
 }
 
 // layoutChange is a suggested change. Zero values mean no change.
 type layoutChange struct {
-	maxUnavailable int
-	voters         int
-	additions      []clusterAddition
-	regions        []int // the replica count of each new region, with one replica per zone
+	voters    int
+	additions []clusterAddition
+	regions   []int // the replica count of each new region, with one replica per zone
 }
 
 // clusterAddition is the replicas and zones added to an existing cluster.
@@ -49,7 +47,7 @@ func (r layoutSearch) findSmallestChange() (layoutChange, bool) {
 	levels := make([][]layoutChange, maxSearchAdditions+3)
 	levels[0] = []layoutChange{{}}
 	seen := map[string]bool{}
-	tries, work, settings := 0, 0, r.candidateSettings()
+	tries, work, settings := 0, 0, r.candidateVoters()
 	for units := 0; units <= maxSearchAdditions; units++ {
 		var candidates []layoutChange
 		var layouts []regions.Layout
@@ -76,16 +74,12 @@ func (r layoutSearch) findSmallestChange() (layoutChange, bool) {
 	return layoutChange{}, false
 }
 
-// firstSufficientChange tries changes of equal size with each choice of settings in turn. It returns -1 if none meets the goals.
-func (r layoutSearch) firstSufficientChange(changes []layoutChange, grown []regions.Layout, choices []layoutChange) (int, layoutChange) {
-	for _, settings := range choices {
-		for i := range changes {
-			down := cmp.Or(settings.maxUnavailable, r.t.Spec.Rollout.MaxUnavailable)
+// firstSufficientChange tries changes of equal size with each number of voters in turn. It returns -1 if none meets the goals.
+func (r layoutSearch) firstSufficientChange(changes []layoutChange, grown []regions.Layout, choices []int) (int, layoutChange) {
+	for _, voters := range choices {
+		for i, c := range changes {
 			layout := grown[i]
-			layout.Voters = cmp.Or(settings.voters, layout.Voters)
-			if r.meetsGoals(layout, down) {
-				c := changes[i]
-				c.maxUnavailable, c.voters = settings.maxUnavailable, settings.voters
+			if c.voters, layout.Voters = voters, cmp.Or(voters, layout.Voters); r.meetsGoals(layout) {
 				return i, c
 			}
 		}
@@ -93,43 +87,22 @@ func (r layoutSearch) firstSufficientChange(changes []layoutChange, grown []regi
 	return -1, layoutChange{}
 }
 
-// candidateSettings returns the current settings, then the choices that change one setting, then two.
-func (r layoutSearch) candidateSettings() []layoutChange {
-	voters := []int{0} // 0 keeps the current number
+// candidateVoters starts with 0, which keeps the current number.
+func (r layoutSearch) candidateVoters() []int {
 	if s := r.t.Spec.Survive; s.Model == regions.ModelRanges {
-		for _, n := range []int{3, 5, 7} {
-			if n != s.Voters {
-				voters = append(voters, n)
-			}
-		}
+		return lists.Difference([]int{0, 3, 5, 7}, []int{max(1, s.Voters)})
 	}
-	lowered := []int{0}
-	if isGoalSet(r.whileUpdating) {
-		for down := r.t.Spec.Rollout.MaxUnavailable - 1; down >= 1; down-- {
-			lowered = append(lowered, down)
-		}
-	}
-	var out []layoutChange
-	for _, down := range lowered[:min(len(lowered), 20)] {
-		for _, n := range voters {
-			out = append(out, layoutChange{maxUnavailable: down, voters: n})
-		}
-	}
-	slices.SortStableFunc(out, func(a, b layoutChange) int { return a.changedSettingCount() - b.changedSettingCount() })
-	return out
+	return []int{0}
 }
 
-func (c layoutChange) changedSettingCount() int { return min(1, c.maxUnavailable) + min(1, c.voters) }
-
-// meetsGoals reports whether a layout meets both goals, with down replicas unavailable during an update.
-func (r layoutSearch) meetsGoals(l regions.Layout, down int) bool {
+func (r layoutSearch) meetsGoals(l regions.Layout) bool {
 	if l.Model == regions.ModelRanges && l.Voters > len(l.Members) {
 		return false
 	}
 	if isGoalSet(r.failure) && !l.FaultTolerance(nil).Survives[r.failure] {
 		return false
 	}
-	return !isGoalSet(r.whileUpdating) || l.WorstFaultTolerance(down).Survives[r.whileUpdating]
+	return !isGoalSet(r.whileUpdating) || l.WorstFaultTolerance(1).Survives[r.whileUpdating]
 }
 
 func isGoalSet(f regions.Failure) bool { return f != "" && f != regions.FailureNone }

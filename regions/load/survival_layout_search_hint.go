@@ -16,9 +16,6 @@ import (
 func (c layoutChange) describeEdits(t *regions.Topology, votersSet bool) string {
 	parts := lists.FlatMap(c.additions, func(g clusterAddition) []string { return g.describeEdits(t) })
 	parts = append(parts, c.describeNewRegions()...)
-	if c.maxUnavailable > 0 {
-		parts = append(parts, fmt.Sprintf("set rollout.maxUnavailable: %d", c.maxUnavailable))
-	}
 	if voters := c.votersToSet(t, votersSet); voters > 0 {
 		parts = append(parts, fmt.Sprintf("set survive.voters: %d", voters))
 	}

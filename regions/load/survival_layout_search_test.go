@@ -76,7 +76,6 @@ func (s testLayout) applyChange(c layoutChange) testLayout {
 	for _, size := range c.regions {
 		out.clusters = append(out.clusters, []clusterSize{{size, size}})
 	}
-	out.down = cmp.Or(c.maxUnavailable, s.down)
 	out.voters = cmp.Or(c.voters, s.voters)
 	return out
 }
@@ -86,7 +85,7 @@ func (s testLayout) unmetGoalCodes(t rapid.TB) []string {
 	var out []string
 	_, problems := Parse([]byte(s.topologyYAML()), "")
 	for _, p := range problems {
-		if p.Code == codeSystemRangesLimitGoal && p.Path != "spec.rollout.maxUnavailable" {
+		if p.Code == codeSystemRangesLimitGoal {
 			out = append(out, p.Code)
 		}
 	}
@@ -94,7 +93,7 @@ func (s testLayout) unmetGoalCodes(t rapid.TB) []string {
 		switch p.Code {
 		case codeSurvivalGoalNotMet, codeUpdateGoalNotMet, codeVotersOverReplicas:
 			out = append(out, p.Code)
-		case codeMaxUnavailableQuorum, codeNoReplicas: // unrelated to the survival goals
+		case codeNoReplicas: // unrelated to the survival goals
 		default:
 			t.Fatalf("unexpected: %v\n%s", p, s.topologyYAML())
 		}
@@ -123,7 +122,7 @@ func (s testLayout) violatesGoals() bool {
 	layout := regions.DeclaredLayout(t)
 	return s.model == regions.ModelRanges && s.voters > len(layout.Members) ||
 		isGoalSet(s.failure) && !layout.FaultTolerance(nil).Survives[s.failure] ||
-		isGoalSet(s.whileUpdating) && !layout.WorstFaultTolerance(s.down).Survives[s.whileUpdating]
+		isGoalSet(s.whileUpdating) && !layout.WorstFaultTolerance(1).Survives[s.whileUpdating]
 }
 
 // forEachLargerLayout visits every layout with units more replicas, zones and regions, possibly more than once.
@@ -159,13 +158,6 @@ func (s testLayout) withChangedSettings(changed int) []testLayout {
 	}
 	var out []testLayout
 	for _, before := range s.withChangedSettings(changed - 1) {
-		if before.down == s.down && isGoalSet(s.whileUpdating) {
-			for down := 1; down < s.down; down++ {
-				lowered := before
-				lowered.down = down
-				out = append(out, lowered)
-			}
-		}
 		if before.voters == s.voters && s.model == regions.ModelRanges {
 			for _, n := range []int{3, 5, 7} {
 				other := before

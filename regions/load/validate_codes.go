@@ -130,7 +130,6 @@ const (
 	codeSurvivalGoalNotMet    = "promise-not-kept"
 	codeUpdateGoalNotMet      = "update-promise-not-kept"
 	codeSystemRangesLimitGoal = "system-ranges-limit-goal"
-	codeMaxUnavailableQuorum  = "max-unavailable-breaks-quorum"
 	codeUpdatesStopService    = "updates-stop-service"
 	codeSurvivalGoalDefaulted = "promise-computed"
 	codeNoSurvivalGoal        = "nothing-promised"

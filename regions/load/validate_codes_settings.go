@@ -220,15 +220,13 @@ func survivalCodeDocs() []CodeDoc {
 		{codeSurvivalGoalNotMet, regions.SeverityError, "the replicas are too few or too concentrated to tolerate the failure that " +
 			"survive.failure " +
 			"specifies"},
-		{codeUpdateGoalNotMet, regions.SeverityError, "during an update (with maxUnavailable replicas down), the database would not " +
+		{codeUpdateGoalNotMet, regions.SeverityError, "during an update (with one replica down), the database would not " +
 			"tolerate the failure that survive.whileUpdating specifies"},
 		{
 			codeSystemRangesLimitGoal, regions.SeverityWarning,
 			"user data meets the survival goal, but the database's system ranges do not, " +
 				"because survive.voters does not apply to them. Runs enforce the strongest goal that the layout meets",
 		},
-		{codeMaxUnavailableQuorum, regions.SeverityError, "rollout.maxUnavailable is too high: the database loses quorum with that many " +
-			"replicas down"},
 		{
 			codeUpdatesStopService, regions.SeverityWarning,
 			"the database loses quorum when one replica restarts, so every update would be refused",

@@ -312,7 +312,6 @@ func invalidSurvivalCases() []invalidTopologyCase {
 		{code: codeVotersOverReplicas, old: survive, new: withGoal("failure: region, voters: 11")},
 		{code: codeSurvivalGoalNotMet, old: "          replicas: 3", new: "          replicas: 0", line: 13},
 		{code: codeUpdateGoalNotMet, old: survive, new: withGoal("failure: region, whileUpdating: region")},
-		{code: codeMaxUnavailableQuorum, old: "maxUnavailable: 1", new: "maxUnavailable: 3 # here"},
 		{code: codeSurvivalGoalDefaulted, old: survive, new: withGoal("failure: region")},
 		{code: codeSurvivalGoalDefaulted, old: survive + "\n", new: "", line: 5},
 	}

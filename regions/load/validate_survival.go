@@ -73,7 +73,7 @@ func (c survivalValidator) rejectGoalsWithoutModel() {
 	}
 	if len(c.items) == before && !c.isSet("spec.survive.model") {
 		c.notef("spec.survive.model", codeNoSurvivalGoal, "set survive.model: quorum-group if all replicas vote in one group",
-			"no survival goal is enforced: quorate does not know this database's quorum rules, so it only enforces maxUnavailable")
+			"no survival goal is enforced: quorate does not know this database's quorum rules, so it only restarts one replica at a time")
 	}
 }
 
@@ -83,14 +83,13 @@ func (c survivalValidator) isLayoutValid() bool {
 	return !c.hasCode(codeNoRegions, codeNoClusters, codeNoReplicas, codeMissingReplicas, codeInvalidReplicas, codeReplicasAndPools,
 		codeZonesRequired, codeTooManyReplicas, codeDuplicateRegion, codeDuplicateCluster, codeZoneInTwoRegions,
 		codeDuplicateAvailabilityZone,
-		codeInvalidAvailabilityZone, codeInvalidMaxUnavailable, codeInvalidVoters, codeModelMismatch, codeUnknownProfile,
+		codeInvalidAvailabilityZone, codeInvalidVoters, codeModelMismatch, codeUnknownProfile,
 		codeMissingProfile, codeInvalidNonVotingPool) &&
 		c.t.Spec.Survive.Model != "" &&
 		slices.Contains(append(failureValues(), ""), string(c.t.Spec.Survive.Failure)) &&
 		slices.Contains(append(failureValues(), ""), string(c.t.Spec.Survive.WhileUpdating)) &&
 		slices.Contains(quorumModelValues(), string(c.t.Spec.Survive.Model)) &&
 		!c.hasUndecodableUnder("spec.regions") && !c.hasUndecodableUnder("spec.survive") &&
-		!c.hasUndecodableUnder("spec.rollout.maxUnavailable") &&
 		!c.hasUndecodableUnder("spec.locality") && !c.hasUndecodableUnder("metadata.name")
 }
 
@@ -158,14 +157,15 @@ func (c survivalValidator) warnUndeclaredZones() {
 	})
 }
 
-// validateUpdateGoal checks survive.whileUpdating with maxUnavailable replicas down, or defaults it if it is not set.
+// validateUpdateGoal checks survive.whileUpdating with one replica down, or defaults it if it is not set. A batch shrinks to fit it.
 func (c survivalValidator) validateUpdateGoal() {
 	s := &c.t.Spec.Survive
-	down := c.t.Spec.Rollout.MaxUnavailable
+	const down = 1
 	layout := regions.DeclaredLayout(c.t)
 	tolerance := layout.WorstFaultTolerance(down)
 	if !tolerance.HasQuorum() {
-		c.reportQuorumLossOnUpdate(layout, down)
+		c.warnf("spec.rollout.maxUnavailable", codeUpdatesStopService, "add replicas",
+			"the database loses quorum when one replica is down, so every update will be refused")
 	}
 	if s.WhileUpdating == "" {
 		s.WhileUpdating = layout.Baseline().LargestTolerated(down) // saved plans depend on the default
@@ -183,26 +183,6 @@ func (c survivalValidator) validateUpdateGoal() {
 			"this layout does not tolerate the loss of one %s during an update. With %s down, the database %s", s.WhileUpdating,
 			formatReplicas(down), tolerance)
 	}
-}
-
-// reportQuorumLossOnUpdate reports that maxUnavailable alone breaks quorum. If no lower value would help, it only warns, because the
-// deployment can still be installed.
-func (c survivalValidator) reportQuorumLossOnUpdate(l regions.Layout, down int) {
-	for fewer := down - 1; fewer >= 1; fewer-- {
-		if !l.WorstFaultTolerance(fewer).HasQuorum() {
-			continue
-		}
-		path, hint := "spec.rollout.maxUnavailable", fmt.Sprintf("set maxUnavailable to at most %d", fewer)
-		if l.WorstFaultTolerance(down).LimitedBy != "" {
-			c.warnf(path, codeSystemRangesLimitGoal, hint, "the database can lose quorum with %s down, because %s", formatReplicas(down),
-				explainSystemRanges(l))
-		} else {
-			c.errorf(path, codeMaxUnavailableQuorum, hint, "the database loses quorum with %s down", formatReplicas(down))
-		}
-		return
-	}
-	c.warnf("spec.rollout.maxUnavailable", codeUpdatesStopService, "add replicas",
-		"the database loses quorum when one replica is down, so every update will be refused")
 }
 
 // setDefaultGoalAndVoters defaults survive.failure to the largest failure that the declared layout's baseline tolerates, and

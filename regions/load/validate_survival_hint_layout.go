@@ -36,7 +36,7 @@ func regionTolerantReplicaCounts(model regions.Model, systemVoters, present int)
 				})
 				sizes[i%count]++
 			}
-			if goal.meetsGoals(layout, 1) {
+			if goal.meetsGoals(layout) {
 				return sizes
 			}
 		}
@@ -53,9 +53,6 @@ func (c survivalHinter) describeLayout(sizes []int) string {
 	parts := []string{fmt.Sprintf("use %s in %d regions (%s)", formatReplicas(total), len(sizes), strings.Join(terms, "+"))}
 	if slices.Max(sizes) == 1 {
 		parts[0] = fmt.Sprintf("use %d regions with exactly 1 replica each", len(sizes))
-	}
-	if c.t.Spec.Rollout.MaxUnavailable > 1 {
-		parts = append(parts, "set rollout.maxUnavailable: 1")
 	}
 	s, voters := c.t.Spec.Survive, total
 	if s.Model == regions.ModelRanges {

@@ -68,9 +68,9 @@ func TestSystemRangesWarnWithoutChangingTheGoal(t *testing.T) {
 			[]string{"spec.survive.whileUpdating"},
 		},
 		{
-			"{voters: 9, whileUpdating: none}", "\n  rollout: {maxUnavailable: 3}", threeByThreeShape(),
-			regions.Survive{Failure: regions.FailureRegion, Voters: 9, WhileUpdating: regions.FailureNone, Model: regions.ModelRanges},
-			[]string{"spec.rollout.maxUnavailable"},
+			"{voters: 9}", "\n  rollout: {maxUnavailable: 9}", threeByThreeShape(), // an upper bound, which lowers no goal
+			regions.Survive{Failure: regions.FailureRegion, Voters: 9, WhileUpdating: regions.FailureRegion, Model: regions.ModelRanges},
+			[]string{"spec.survive.whileUpdating"},
 		},
 		{
 			"{voters: 3}", "",

@@ -256,3 +256,38 @@
   was: "\t\tif !now.Unless && (!hadValue || !getsValue) {"
   is: "\t\tif now.Unless && (!hadValue || !getsValue) {"
   tests: [planner/simulator]
+- bug: the placement of the replication groups is not read again before a batch
+  file: planner/rollout/step_update_batch.go
+  was: "\tcase limit.Size < len(u.step.Disrupts):"
+  is: "\tcase limit.Size < 0:"
+  tests: [planner/simulator]
+- bug: an unknown placement does not shrink a batch
+  file: planner/update_batches.go
+  was: "\t\treturn 1, \"quorate cannot read \""
+  is: "\t\treturn len(ids), \"quorate cannot read \""
+  tests: [planner/simulator]
+- bug: a lagging voter counts towards the quorum of its group
+  file: internal/survival/groups.go
+  was: "isMember && !slices.Contains(g.Lagging, id) {"
+  is: "isMember {"
+  tests: [planner/simulator]
+- bug: a batch ignores the survival goal of the replication groups
+  file: internal/survival/groups.go
+  was: "if m.shares(goal, failed) {"
+  is: "if m.shares(FailureNone, failed) {"
+  tests: [planner/simulator]
+- bug: a batch spans availability zones
+  file: planner/update_batches.go
+  was: "zones[r.id()] != \"\" && zones[r.id()] == zones[first.id()]"
+  is: "zones[r.id()] != \"\""
+  tests: [planner/simulator]
+- bug: the leader stays in a batch
+  file: planner/rollout/step_update_batch.go
+  was: "if u.run.Profile.Hooks.LeadershipTransfer == nil {"
+  is: "if id != u.targetReplica() || u.run.Profile.Hooks.LeadershipTransfer == nil {"
+  tests: [planner/simulator]
+- bug: the pods of a batch are deleted although another replica has failed since the guard
+  file: planner/rollout/step_update_batch.go
+  was: "err == nil && len(others) == 0 && "
+  is: "err == nil && "
+  tests: [planner/simulator]

@@ -107,6 +107,9 @@ func (c *checker) statusQueries() (all []query) {
 	if q := h.Placement; q != nil {
 		all = append(all, query{key: "hooks.placement", hook: &q.Hook, parse: parseWith(dboutput.ReadPlacement, q.Hook)})
 	}
+	if q := h.Groups; q != nil {
+		all = append(all, query{key: "hooks.groups", hook: &q.Hook, parse: parseWith(dboutput.ReadGroups, nil)})
+	}
 	if q := h.DiskUsage; q != nil {
 		all = append(all, query{key: "hooks.diskUsage.show", hook: &q.Show, parse: parseWith(dboutput.ReadDisks, *q)})
 	}

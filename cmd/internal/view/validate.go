@@ -64,7 +64,7 @@ func describeValidTopology(t *regions.Topology, guaranteed *planner.SchedulingGu
 	steady, updating := describeGuaranteedTolerance(t.Spec.Survive.Failure, t.Spec.Survive.WhileUpdating, guaranteed)
 	if layout, goal := regions.DeclaredLayout(t), t.Spec.Survive; guaranteed == nil {
 		steady = describeLimitedTolerance(layout.FaultTolerance(nil), goal.Failure)
-		updating = describeLimitedTolerance(layout.WorstFaultTolerance(t.Spec.Rollout.MaxUnavailable), goal.WhileUpdating)
+		updating = describeLimitedTolerance(layout.WorstFaultTolerance(1), goal.WhileUpdating)
 	}
 	size := texts.CountAs(replicas, "replica", "replicas")
 	if voters := len(t.VotingReplicas()); voters < replicas {

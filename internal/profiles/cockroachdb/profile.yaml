@@ -355,6 +355,12 @@ hooks:
     # The system ranges have five voters once there are five nodes (pkg/config/zonepb/zone.go, DefaultSystemZoneConfig).
     internal: 5
 
+  # Lists one range for each combination of localities, because ranges that differ only within a zone allow the same batches. No table shows
+  # which followers lag, so a live node counts as current once the health check has passed.
+  groups:
+    argv: [cockroach, sql, "--url=postgresql://root@{host}:{port}/system?{parameters}&options=-callow_unsafe_internals%3Dtrue", --format=csv, "--execute=SELECT DISTINCT ON (localities) range_id AS name, voters, '' AS lagging FROM (SELECT range_id, string_agg(coalesce(s.node_id::TEXT, 'unknown'), ' ') AS voters, string_agg(coalesce(tiers, 'unknown'), ' ' ORDER BY tiers) AS localities FROM (SELECT range_id, voting_replicas, unnest(replicas) AS store_id, unnest(replica_localities) AS tiers FROM crdb_internal.ranges_no_leases) AS r LEFT JOIN crdb_internal.kv_store_status AS s USING (store_id) WHERE store_id = ANY (voting_replicas) GROUP BY range_id) AS g"]
+    timeout: 30s
+
 settings:
   # A terminating pod receives new connections until all nodes and load balancers have updated their endpoints. By default, the database
   # refuses them immediately. With this setting, it reports that it is not ready and keeps serving for ten seconds (cockroachlabs.com, "Node

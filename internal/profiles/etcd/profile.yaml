@@ -7,6 +7,7 @@ name: etcd
 compatibleDigests: ["sha256:9f4d880af768646023e8d67e73085aa19953b381af5a62d4fff52362d9228064"]
 # One Raft group in which every replica votes: three members tolerate the loss of one, and five the loss of two.
 model: quorum-group
+singleGroup: true
 container: etcd
 
 ports:

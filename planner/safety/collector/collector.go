@@ -53,7 +53,7 @@ func Reset(in planner.Input) planner.Input {
 	in.ConfigMaps, in.Prechecks, in.ExpansionPrechecks, in.VolumesDenied, in.Hashes = nil, nil, nil, nil, nil
 	in.Configuration, in.SecretOutdatedIn, in.Archive, in.Survivors = nil, nil, nil, nil
 	in.Health, in.Participation, in.OutdatedScripts, in.UnfinishedImports = participation.Health{}, nil, nil, nil
-	in.OutdatedProxies, in.BrokenProxies, in.SlotsAtRisk, in.Accounts = nil, nil, nil, accounts.Summary{}
+	in.OutdatedProxies, in.BrokenProxies, in.SlotsAtRisk, in.Groups, in.Accounts = nil, nil, nil, nil, accounts.Summary{}
 	return in
 }
 

@@ -59,6 +59,7 @@ func (c Collector) query(ctx context.Context, in planner.Input, plan *planner.Pl
 		return outcome{err: errReadOnly}
 	}
 	query := map[evidence.Kind]func(context.Context, planner.Input, *planner.Plan) outcome{
+		evidence.Groups:      c.groups,
 		evidence.Replication: c.replicationRules, evidence.Placement: c.placement, evidence.Identities: c.identities,
 		evidence.Reports: c.reports, evidence.Quorum: c.quorum, evidence.Members: c.members, evidence.DataVersion: c.dataVersion,
 		evidence.DataSizes: c.dataSizes, evidence.DiskUsage: c.diskUsage, evidence.RemovalDryRun: c.removalDryRun,

@@ -11,6 +11,7 @@ type Kind string
 const (
 	Replication      Kind = "replication-rules"
 	Placement        Kind = "voter-placement"
+	Groups           Kind = "replication-groups"
 	Identities       Kind = "database-ids"
 	Reports          Kind = "replica-reports"
 	Quorum           Kind = "quorum-reports"
@@ -69,7 +70,7 @@ func (k Kind) Description() string {
 		Health: "the database's health", Participation: "which replicas vote and acknowledge commits",
 		Slots: "the state of the replication slots", Accounts: "the databases, roles and connection Secrets",
 		Archive: "the state of archiving", Imports: "the state of imports",
-		Hashes: "the hashes of the members' data",
+		Hashes: "the hashes of the members' data", Groups: "the placement of the replication groups",
 		Backup: "the time of the latest backup", Objects: "the clusters' objects, or compare them with the topology",
 	}[k]; text != "" {
 		return text

@@ -30,7 +30,9 @@ type Rule struct {
 // Config describes how a database replicates its data.
 type Config struct {
 	// Rules is empty for a database with a single quorum group, in which every member votes.
-	Rules        []Rule
+	Rules []Rule
+	// Groups are further quorum groups of a database without rules, each with the indexes of its voters.
+	Groups       [][]int
 	IgnoresZones bool          // the allocator does not know the members' availability zones
 	DeadAfter    time.Duration // how long a member is down before its voters move to other members
 	AddTime      time.Duration // how long it takes to add missing voters
@@ -40,7 +42,7 @@ type Config struct {
 
 func (c Config) equal(o Config) bool {
 	return slices.Equal(c.Rules, o.Rules) && c.IgnoresZones == o.IgnoresZones && c.DeadAfter == o.DeadAfter && c.AddTime == o.AddTime &&
-		c.MoveTime == o.MoveTime && c.Stalled == o.Stalled
+		c.MoveTime == o.MoveTime && c.Stalled == o.Stalled && slices.EqualFunc(c.Groups, o.Groups, slices.Equal)
 }
 
 // Database tracks the voters of one database. Its zero value has no members. It identifies a member by its index in the list that was
@@ -113,7 +115,11 @@ func (d *Database) Margin() int {
 func (d *Database) MarginIf(isDown func(member int) bool) int {
 	down := d.selectMembers(func(i int) bool { return d.members[i].NonVoting || isDown(i) })
 	if len(d.config.Rules) == 0 {
-		return quorumMargin(d.listMembers(func(m member) bool { return !m.NonVoting }), down)
+		margin := quorumMargin(d.listMembers(func(m member) bool { return !m.NonVoting }), down)
+		for _, voters := range d.config.Groups {
+			margin = min(margin, quorumMargin(voters, down))
+		}
+		return margin
 	}
 	margin := -1 // without any member, there is no range
 	for i, g := range d.currentGroups() {

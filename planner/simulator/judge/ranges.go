@@ -115,3 +115,18 @@ func (d *Database) neededVoters(slot int) int {
 	}
 	return staying - 1 + staying%2
 }
+
+// Groups returns the voters of Config.Groups, and of the ranges that depend most on each zone together with each other zone or region.
+func (d *Database) Groups() [][]int {
+	out := slices.Clone(d.config.Groups)
+	for _, g := range d.currentGroups() {
+		for zone := range len(d.zones) {
+			for other := range len(d.zones) + len(d.regions) {
+				out = append(out, d.mostExposedRange(g, d.selectMembers(func(i int) bool {
+					return d.members[i].zone == zone || d.members[i].zone == other || len(d.zones)+d.members[i].region == other
+				})))
+			}
+		}
+	}
+	return out
+}

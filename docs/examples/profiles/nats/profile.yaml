@@ -64,6 +64,25 @@ hooks:
         optionalColumns: [offline]
         messages: {current: has a stream that has not caught up, offline: is offline}
 
+  # The Raft groups of this server's streams and consumers. A server does not list itself, and only a leader knows who is current.
+  groups:
+    runOn: everyReplica
+    container: nats-box
+    argv:
+      - sh
+      - -c
+      - |
+        nats --context=sys request --raw '$SYS.REQ.SERVER.PING.JSZ' \
+          '{"server_name":"{pod}.{cluster}.","accounts":true,"streams":true,"consumer":true,"limit":1000000}' | jq -nr '
+          input | .server.name as $self | .data | if .meta_cluster then . else error("no JetStream status") end |
+          "name,voters,lagging",
+          (.account_details[]? | .stream_detail[]? | .name as $stream |
+            (., (.consumer_detail[]? | .name = $stream + "/" + .name)) | .name as $name | .cluster // empty |
+            [$self, .replicas[]?.name] as $voters |
+            [$name, ($voters | join(" ")), (
+              if .leader == $self then [.replicas[]? | select(.current != true or .offline) | .name]
+              elif .leader then [] else $voters end | join(" "))] | @csv)'
+
   # Moves the meta leader. Stream leaders step down in lame duck mode, when the pod stops.
   leadershipTransfer:
     query:

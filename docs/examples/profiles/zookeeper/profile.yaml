@@ -3,6 +3,7 @@ apiVersion: quorate.dev/v1alpha1
 kind: Profile
 name: zookeeper
 model: quorum-group
+singleGroup: true
 ports: {client: 2181}
 
 identity:
