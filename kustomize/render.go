@@ -26,6 +26,8 @@ type Rendering struct {
 	// Umask has the permissions that one of the user's files lacks. kustomize can copy a value from any file to any object, so it applies
 	// to all files.
 	Umask fs.FileMode
+	// componentDepth is how many directories the components reach above the topology's.
+	componentDepth int
 }
 
 // Overlay is the kustomize directory of one cluster.

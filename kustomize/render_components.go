@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/regions/load"
 )
 
-// loadComponent reads a component and everything that it includes. All of it must be in the topology's directory, because remote content
+// loadComponent reads a component and everything that it includes. All of it must be local, because remote content
 // could change after the plan is approved.
 func (r *referencedFileReader) loadComponent(dir string) error {
 	if err := r.loadKustomizeDir(dir); err != nil {
@@ -79,8 +79,8 @@ func (r *referencedFileReader) loadEntry(file string, entry *yaml.Node) error {
 	if _, isFile := r.files[target]; isFile || strings.ContainsAny(entry.Value, "\n{") {
 		return nil
 	}
-	if path.IsAbs(entry.Value) || target == ".." || strings.HasPrefix(target, "../") {
-		return fmt.Errorf("%s:%d: %q is outside the topology's directory: copy it into that directory", file, entry.Line, entry.Value)
+	if path.IsAbs(entry.Value) || r.checkInside(target) != nil {
+		return fmt.Errorf("%s:%d: %q is outside %s: copy it there", file, entry.Line, entry.Value, allowedTree)
 	}
 	if err := r.loadKustomizeDir(target); err != nil {
 		return fmt.Errorf("%s:%d: %q must be a local file or kustomize directory, because quorate fetches no remote resources: %s",

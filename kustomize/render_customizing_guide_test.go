@@ -31,7 +31,7 @@ func TestCustomizingGuideExamplesBuild(t *testing.T) {
 	for _, block := range blocks {
 		top := mergeIntoExampleTopology(t, block[1])
 		r := mustRender(t, top)
-		assert.Equal(t, len(r.AddReferencedFiles(top, topologyDir)), 0, "%s", block[1])
+		assert.Equal(t, len(r.AddReferencedFiles(top, topologyDir, ".")), 0, "%s", block[1])
 		built, plain := map[string][]map[string]any{}, mustRender(t, top.WithCustomizations("", nil))
 		for _, c := range top.OrderedClusters() {
 			built[c.Name] = buildOverlayObjects(t, r, c.Name)

@@ -79,7 +79,6 @@ func TestScalingAndAddingRegionRestartNoPods(t *testing.T) {
 	before := renderAndBuild(t, mustParseTopology(t, "three"), "use1")
 	scaledUp := mustParseTopology(t, "three")
 	scaledUp.Spec.Regions[0].Clusters[0].Replicas = 7
-	scaledUp.Spec.Regions[0].Clusters[0].Zones = append(scaledUp.Spec.Regions[0].Clusters[0].Zones, "us-east1-a")
 	scaledUp.Spec.Regions = append(scaledUp.Spec.Regions, regions.Region{Name: "asia-east1", Clusters: []regions.Cluster{
 		{Name: "ase1", Context: "ase1", Namespace: "bank", Replicas: 3, Zones: []string{"asia-east1-a"}},
 	}})

@@ -63,9 +63,9 @@ func buildOverlayLayers(t *regions.Topology, c regions.Cluster, v templateValues
 	for _, a := range t.CustomizationsOf(c.Name) {
 		switch {
 		case a.Component != "":
-			l.Components = append(l.Components, path.Join("..", "..", referencedFilesDir, a.Component))
+			l.Components = append(l.Components, componentEntry(a.Component))
 		case a.Patch.Path != "":
-			added = append(added, patchEntry{Target: a.Patch.Target, Path: path.Join(referencedFilesDir, a.Patch.Path)})
+			added = append(added, patchEntry{Target: a.Patch.Target, Path: PatchCopy(a.Patch.Path)})
 		default:
 			added = append(added, patchEntry{Target: a.Patch.Target, Patch: a.Patch.Patch})
 		}

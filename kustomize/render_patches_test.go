@@ -19,7 +19,7 @@ import (
 func renderWithReferencedFiles(t testing.TB, top *regions.Topology) kustomize.Rendering {
 	t.Helper()
 	r := mustRender(t, top)
-	assert.Equal(t, len(r.AddReferencedFiles(top, os.DirFS("testdata"))), 0)
+	assert.Equal(t, len(r.AddReferencedFiles(top, os.DirFS("testdata"), ".")), 0)
 	return r
 }
 
@@ -174,7 +174,7 @@ func TestInvalidReferencedFilesAreReported(t *testing.T) {
 	top.Spec.Regions[0].Clusters[0].Patches = nil
 	r := mustRender(t, top)
 	var output strings.Builder
-	for _, p := range r.AddReferencedFiles(top, topologyDir) {
+	for _, p := range r.AddReferencedFiles(top, topologyDir, ".") {
 		fmt.Fprintln(&output, p)
 	}
 	golden.Assert(t, output.String(), "errors-beside.golden")

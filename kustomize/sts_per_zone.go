@@ -28,6 +28,7 @@ func renderZoneStatefulSets(files map[string][]byte, p profiles.Profile, dir str
 	for _, pool := range v.Pools {
 		zoneValues := v
 		zoneValues.Set, zoneValues.Zone, zoneValues.Pools = pool.Name, pool.Zone, []poolValues{pool}
+		zoneValues.AllowedZones = []string{pool.Zone}
 		to := path.Join(dir, pool.Dir)
 		if err := renderTemplateFile(files, p.Templates(), "overlay/statefulset.yaml", path.Join(to, "statefulset.yaml"),
 			zoneValues); err != nil {

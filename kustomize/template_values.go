@@ -56,8 +56,9 @@ type templateValues struct {
 	Requests, Limits          map[string]string // by resource name
 
 	// Only in overlays:
-	Set              string // the name of the StatefulSet
-	Zone             string // its availability zone; empty if it spans all zones
+	Set              string   // the name of the StatefulSet
+	Zone             string   // its availability zone; empty if it spans all zones
+	AllowedZones     []string // where its pods may run, sorted; empty for anywhere
 	Cluster, Region  string
 	Namespace        string
 	KubeDomain       string // the cluster domain, such as cluster.local
@@ -185,6 +186,9 @@ func overlayTemplateValues(base templateValues, t *regions.Topology, p profiles.
 	v.OverlayNote, v.Set = overlayHeaderComment(c), t.Metadata.Name
 	v.Base, v.Cluster, v.Region, v.Namespace = basePathFromOverlay, c.Name, region.Name, c.Namespace
 	v.KubeDomain = c.DNSDomain()
+	if t.UsesPodDefault(regions.SettingZones) {
+		v.AllowedZones = lists.SortedUnique(c.Zones)
+	}
 	v.Issued = certManagerCertificates(t, c, p)
 	v.ClusterDomain = c.Name + "." + normalizedDNSZone(t)
 	v.DNSServers = t.PodDNSServers(c)

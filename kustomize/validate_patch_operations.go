@@ -21,17 +21,17 @@ import (
 // addition of the overlay, or is listed by that component. objects are the overlay's, without the addition. The message has no value from
 // a patch or an object, and is empty if no such operation was found.
 func (r Rendering) ExplainPatchFailure(o Overlay, a regions.Customization, objects []map[string]any) (message, hint string) {
-	dir, entries := path.Join(o.Dir, referencedFilesDir), []patchEntry{{Target: a.Patch.Target, Patch: a.Patch.Patch, Path: a.Patch.Path}}
-	if a.Component != "" {
-		dir = path.Join(referencedFilesDir, a.Component)
-		entries = r.listedPatches(dir)
+	entries := []patchEntry{{Target: a.Patch.Target, Patch: a.Patch.Patch, Path: a.Patch.Path}}
+	copyOf := func(name string) string { return path.Join(o.Dir, PatchCopy(name)) }
+	if dir := r.ComponentCopy(a.Component); a.Component != "" {
+		entries, copyOf = r.listedPatches(dir), func(name string) string { return path.Join(dir, name) }
 	}
 	objects = slices.Clone(objects)
 	for i, entry := range entries {
 		text, name := []byte(entry.Patch), "the patch"
 		switch {
 		case entry.Path != "":
-			text, name = r.Files[path.Join(dir, entry.Path)], texts.SafeValue(entry.Path)
+			text, name = r.Files[copyOf(entry.Path)], texts.SafeValue(entry.Path)
 		case a.Component != "":
 			name = fmt.Sprintf("the component's patches[%d]", i)
 		}

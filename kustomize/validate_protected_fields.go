@@ -147,8 +147,8 @@ func (k *protectedFieldChecker) checkZoneAffinity() {
 		return list
 	}
 	before, after := terms(k.before), terms(k.after)
-	if len(before) == 0 {
-		return
+	if len(before) == 0 || nestedField(k.before, "spec", "selector", "matchLabels", "quorate.dev/zone") == nil {
+		return // a patch may replace the affinity of a StatefulSet that spans zones
 	}
 	if len(after) == 0 || slices.ContainsFunc(after, func(term any) bool {
 		return !reflect.DeepEqual(zoneRequirement(term),

@@ -104,7 +104,7 @@ func safetyChecks() []safetyCheck {
 			name: "topology", effects: effectAppliesTopology, precondition: true, exemptions: []exemption{replacesAllData},
 			evaluate: whenOnline(refuseUnknownClusters, refuseRevertToLocalHostnames, refuseStaticMemberListChange,
 				refuseRolledBackTemplates, refuseChangedInitialMembers, checkReplicaIdentity, refuseUnsafeMemberChanges,
-				refuseInstallationDuringMove, refuseLowerFaultTolerance),
+				refuseInstallationDuringMove, refuseLowerFaultTolerance, refuseReplicasOutsideZones),
 		},
 		{
 			name: checkManifestObjects, effects: effectAppliesTopology, precondition: true,

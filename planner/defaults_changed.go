@@ -69,6 +69,9 @@ func (ps *planState) templateObstacle() string {
 		if d.Since != "" && ps.Topology.HasImageWithoutVersion() {
 			return "`" + d.Setting + "` needs " + d.Since + ", but the image has no version tag. Add the tag, or set the field"
 		}
+		if problem := ps.zoneAffinityObstacle(); d.Setting == regions.SettingZones && problem != "" {
+			return problem
+		}
 		if d.Setting == regions.SettingMembership && ps.ShiftedPatch != "" {
 			return ps.ShiftedPatch + " selects a flag or variable by an index that `membership` moves. Check it, and set the field"
 		}
@@ -148,6 +151,9 @@ func listChangedDefaults(ps *planState, b *planBuilder) {
 		})
 	}
 	for _, d := range append(all, ps.changedFailoverTimeout(b.plan.Settings)...) {
+		if d.Setting == regions.SettingZones {
+			d.Keep = "remove `zones`, or list every zone of the cluster"
+		}
 		if d.Setting != regions.SettingProfileRevision {
 			d.Keep = cmp.Or(d.Keep, "set `"+d.Setting+": "+d.Before+"`")
 		}
@@ -174,7 +180,7 @@ func (ps *planState) changedFailoverTimeout(settings []SettingChange) (out []Cha
 func (ps *planState) changedPodDefaults(obstacle string) (out []ChangedDefault) {
 	after := map[string]string{
 		regions.SettingMembership: regions.MembershipDynamic, regions.SettingDataChecks: regions.DataChecksEnabled,
-		regions.SettingProfileRevision: "2",
+		regions.SettingProfileRevision: "2", regions.SettingZones: "enforced by a node affinity",
 	}
 	pending := ps.pendingPodDefaults()
 	for _, d := range ps.Topology.PodDefaults() {

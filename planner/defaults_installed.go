@@ -18,7 +18,7 @@ import (
 func previousPodValue(setting string) string {
 	return map[string]string{
 		regions.SettingMembership: regions.MembershipStatic, regions.SettingDataChecks: regions.DataChecksDisabled,
-		regions.SettingProfileRevision: "1",
+		regions.SettingProfileRevision: "1", regions.SettingZones: "not enforced",
 	}[setting]
 }
 
@@ -92,9 +92,13 @@ func countInObjects(kind, marker string, observed ...Observation) (count markerC
 // countInMembers judges a member without a pod by the revision from which it would be recreated.
 func (in Input) countInMembers(marker string) (count markerCount) {
 	for _, state := range in.availableStates() {
+		restrictsZones := map[string]bool{} // a cluster may list none, and a patch may replace the affinity
+		for _, sts := range state.StatefulSets {
+			restrictsZones[sts.Name] = hasMarker(NewestTemplate(sts), marker)
+		}
 		for _, id := range ExpectedMembers(state) {
 			r := replicas.Of(state, id)
-			if r.Set == nil {
+			if r.Set == nil || marker == regions.ZoneAffinityMarker && !restrictsZones[id.Pool] {
 				continue
 			}
 			name := nextPodRevision(*r.Set, id)
@@ -172,7 +176,11 @@ func EarlierValues(t *regions.Topology) []regions.InstalledValues {
 	deferred := Input{Topology: t}.installedPodValues(func(profiles.PodDefault) bool { return true })
 	before := maps.Clone(deferred)
 	before[regions.SettingDeletionProtection] = "disabled"
-	return []regions.InstalledValues{deferred, before}
+	all := []regions.InstalledValues{deferred, before}
+	if zones := deferred[regions.SettingZones]; zones != "" && len(deferred) > 1 {
+		all = append(all, regions.InstalledValues{regions.SettingZones: zones})
+	}
+	return all
 }
 
 func (in Input) installedPodValues(isKept func(profiles.PodDefault) bool) regions.InstalledValues {

@@ -108,6 +108,8 @@ type Input struct {
 	// CheckManifests refuses faults in Desired that the plan would introduce (docs/reference/manifest-checks.md). Every command sets it,
 	// except for the installation with which a simulation reproduces a running deployment.
 	CheckManifests bool
+	// TrustsImageTags judges images by their tags, in a rehearsal that cannot run the image check.
+	TrustsImageTags bool
 	// ConfigMaps has, by cluster, the live objects that ConfigMapsToRead names, as far as they could be read.
 	ConfigMaps map[string][]map[string]any
 	// FindingSources names the patch or component that causes each fault in the manifests, for messages. Its keys are opaque.

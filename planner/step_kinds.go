@@ -142,7 +142,7 @@ var traitsTable = [...]Traits{ //nolint:gochecknoglobals // constant
 	{Kind: KindInit, requirements: []payloadRequirement{requireOneTarget}, Everywhere: true, Initialises: true},
 	{
 		Kind: KindPartition, matches: Payload.isBatch, requirements: []payloadRequirement{requirePool, requirePartition},
-		Replicas: EffectRestarts, UsesLatestTemplate: true, Backup: true, Undo: undoUpdate,
+		Replicas: EffectRestarts, RestartsTogether: true, UsesLatestTemplate: true, Backup: true, Undo: undoUpdate,
 	},
 	{
 		Kind: KindPartition, matches: func(p Payload) bool { return p.Ordinal != nil }, requirements: []payloadRequirement{

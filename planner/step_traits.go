@@ -28,6 +28,8 @@ type Traits struct {
 	requirements []payloadRequirement
 
 	Replicas ReplicaEffect
+	// RestartsTogether is set for the update of a batch.
+	RestartsTogether bool
 	// ChangesMemberCount is set if the number of members changes, so that the step reports the fault tolerance afterwards.
 	ChangesMemberCount bool
 	// Removes is set if the target replicas are removed permanently, so that nothing waits for them.

@@ -53,10 +53,18 @@ func targetZonesOfSteps(w *fakeDeployment, p *planner.Plan, kind planner.Kind) [
 		zones[m.ID] = m.Zone
 	}
 	var out []string
+	wave := 0
 	for _, s := range p.Steps {
-		if s.Kind == kind && len(s.Payload.Targets) == 1 {
-			out = append(out, s.Cluster+" "+zones[s.Payload.Targets[0]])
+		if s.Kind != kind {
+			continue
 		}
+		for _, id := range s.Payload.Targets {
+			out = append(out, s.Cluster+" "+zones[id])
+		}
+		if wave += len(s.Payload.Targets); s.Payload.Wave <= 1 {
+			wave = len(s.Payload.Targets)
+		}
+		slices.Sort(out[len(out)-wave:]) // they start together
 	}
 	return out
 }

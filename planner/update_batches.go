@@ -18,7 +18,7 @@ import (
 // engine judges each again with StepCheck.BatchLimit, and splits it if it has become too large.
 
 // IsBatch reports whether the step updates several replicas together.
-func (s Step) IsBatch() bool { return s.Kind == KindPartition && s.Payload.isBatch() }
+func (s Step) IsBatch() bool { return s.Traits().RestartsTogether }
 
 func (p Payload) isBatch() bool { return p.Ordinal != nil && len(p.Targets) > 1 }
 
@@ -56,7 +56,8 @@ func (ps *planState) batchObstacle(members regions.Membership, p *pool) string {
 		return "the profile declares neither singleGroup nor hooks.groups"
 	case !p.live.Parallel:
 		return "podManagementPolicy OrderedReady starts one pod at a time"
-	case ps.hasUnavailableCluster() || slices.ContainsFunc(members.Layout.Members, func(m regions.Member) bool { return members.Down[m.ID] }):
+	case ps.hasUnavailableCluster(),
+		slices.ContainsFunc(members.Layout.Members, func(m regions.Member) bool { return members.Down[m.ID] }):
 		return "other replicas are down or unavailable"
 	case hasGroups && slices.ContainsFunc(members.Layout.Members, func(m regions.Member) bool { return m.Zone == "" }):
 		return "the availability zones of some replicas are unknown"

@@ -21,6 +21,16 @@ func checkUpgradePath(ps *planState, b *planBuilder) {
 	title := cmp.Or(ps.Profile.CommandLine.Title, ps.Profile.Name)
 	noteUnknownTemplates(ps, b)
 	for _, u := range ps.imageChanges() {
+		if from, to := rules.ImageCheck.VersionOf(u.from), rules.ImageCheck.VersionOf(u.to); ps.TrustsImageTags && from != to &&
+			from != "" && to != "" {
+			b.addRefusal(Refusal{
+				Code: "major-version-change",
+				Message: fmt.Sprintf("according to the image tags, %s changes from version %s to %s, which cannot read the same data",
+					title, from, to),
+				Hint: "create a new deployment with the new version, and import the data into it. If the tags are not " +
+					"versions, a real run accepts the change, because it tests the image itself",
+			})
+		}
 		from, to := profiles.ImageVersion(u.from), profiles.ImageVersion(u.to)
 		switch v := evaluateUpgradePath(rules.Path, from, to); {
 		case v.intermediate != "":

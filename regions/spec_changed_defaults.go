@@ -16,6 +16,7 @@ const (
 	SettingProfileRevision    = "profileRevision"
 	SettingFailoverTimeout    = "failoverTimeout"
 	SettingScaleInProtection  = "scaleInProtection"
+	SettingZones              = "regions[].clusters[].zones"
 	SettingForwarderLimits    = "dns.publish[].serve.inCluster.forwarderLimits"
 	SettingFailurePolicy      = "evictionWebhook.failurePolicy"
 	SettingIssuerKind         = "tls.issuer.kind"
@@ -50,10 +51,20 @@ func (t *Topology) PodDefaults() []profiles.PodDefault {
 	isOmitted := map[string]bool{
 		SettingMembership: s.Membership == "", SettingDataChecks: s.DataChecks == "", SettingProfileRevision: s.ProfileRevision < 2,
 	}
-	return slices.DeleteFunc(slices.Clone(facts.Topology.PodDefaults), func(d profiles.PodDefault) bool {
+	all := slices.DeleteFunc(slices.Clone(facts.Topology.PodDefaults), func(d profiles.PodDefault) bool {
 		return !isOmitted[d.Setting] || d.Since != "" && t.hasImageBefore(d.Since)
 	})
+	if !t.HasStatefulSetPerZone() && slices.ContainsFunc(t.OrderedClusters(), func(c Cluster) bool { return len(c.Zones) > 0 }) {
+		all = append(all, profiles.PodDefault{
+			Setting: SettingZones, Marker: ZoneAffinityMarker,
+			Reason: "a replica could otherwise be scheduled in an availability zone that the topology does not list",
+		})
+	}
+	return all
 }
+
+// ZoneAffinityMarker is the text of a pod template, as JSON, that restricts its pods to some availability zones.
+const ZoneAffinityMarker = `"key":"topology.kubernetes.io/zone","operator":"In"`
 
 // hasImageBefore is false for images without a version tag.
 func (t *Topology) hasImageBefore(version string) bool {

@@ -101,7 +101,7 @@ type Spec struct {
 	// Monitor adds a Prometheus exporter to every cluster; write `monitor: {}` for the defaults. Default: none. Changing it restarts no
 	// replica. docs/guides/monitoring.md describes it.
 	Monitor *Monitor `yaml:"monitor,omitempty" json:"monitor,omitempty"`
-	// Components are kustomize components that apply to every cluster. Each is a directory under the topology file's directory.
+	// Components are kustomize components that apply to every cluster. Each is a directory in the topology's Git work tree.
 	Components []string `yaml:"components,omitempty" json:"components,omitempty"`
 	// Patches are kustomize patches that apply to every cluster. Use them for settings that have no topology field.
 	Patches []Patch `yaml:"patches,omitempty" json:"patches,omitempty"`
@@ -109,7 +109,7 @@ type Spec struct {
 	Network Network `yaml:"network,omitempty" json:"network,omitzero"`
 	TLS     TLS     `yaml:"tls,omitempty" json:"tls,omitzero"`
 	// NonVotingPools names the pools (StatefulSets in spec.base) whose replicas have no vote, such as observers or brokers. They count
-	// for no quorum or survival goal, but are still updated one replica at a time. Default: every pool votes. Changing it for a running
+	// for no quorum or survival goal, but count towards rollout.maxUnavailable. Default: every pool votes. Changing it for a running
 	// pool requires --allow-voting-change.
 	NonVotingPools []string `yaml:"nonVotingPools,omitempty" json:"nonVotingPools,omitempty"`
 	// DataChecks enables corruption checks, in which the replicas compare their data. Only for profiles that support them. Default:
@@ -335,7 +335,8 @@ type Cluster struct {
 	// ReplicaIDBases maps each StatefulSet to the numeric ID of its first replica. Use it instead of ReplicaIDBase if the cluster has
 	// pools.
 	ReplicaIDBases map[string]int `yaml:"replicaIDBases,omitempty" json:"replicaIDBases,omitempty"`
-	// Zones are the availability zones in which replicas can run: values of the node label topology.kubernetes.io/zone.
+	// Zones are the availability zones in which replicas can run: values of the node label topology.kubernetes.io/zone. The built-in
+	// manifests get a node affinity for them.
 	Zones []string `yaml:"zones,omitempty" json:"zones,omitempty"`
 	// Domain is the cluster domain (clusterDomain in the kubelet configuration). Default: cluster.local.
 	Domain string `yaml:"domain,omitempty" json:"domain,omitempty"`

@@ -189,7 +189,7 @@ func balanceUnscheduledMembers(members []Member, zones []string) {
 func (t *Topology) locateMember(r Replica, state ClusterState) Member {
 	m := t.declaredMember(r)
 	if pod := FindPod(state, r.ID); pod != nil && pod.Node != "" {
-		m.Node, m.Zone = pod.Node, t.zoneVisibleToDatabase(cmp.Or(pod.Zone, zoneOfNode(state, pod.Node)))
+		m.Node, m.Zone = pod.Node, t.zoneVisibleToDatabase(ZoneOfPod(state, *pod))
 	}
 	return m
 }
@@ -207,9 +207,13 @@ func FindPod(state ClusterState, id ReplicaID) *PodState {
 	return nil
 }
 
-func zoneOfNode(state ClusterState, node string) string {
+// ZoneOfPod returns the availability zone of a scheduled pod, or "" if it is unknown.
+func ZoneOfPod(state ClusterState, pod PodState) string {
+	if pod.Zone != "" {
+		return pod.Zone
+	}
 	for _, n := range state.Nodes {
-		if n.Name == node {
+		if n.Name == pod.Node {
 			return n.Zone
 		}
 	}

@@ -3,6 +3,7 @@ package profiles
 import (
 	"errors"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -109,6 +110,22 @@ type ImageCheck struct {
 	Run Hook `yaml:"run"`
 	// Scripts are keys of the ConfigMap that `scripts` describes. Their desired contents become further arguments of Run.
 	Scripts []string `yaml:"scripts"`
+	// VersionInTag is optional. Its first group captures, from an image's tag, a version that an update cannot change. A rehearsal cannot
+	// run the check, so it compares these instead.
+	VersionInTag string `yaml:"versionInTag" json:"-"`
+}
+
+// VersionOf returns what VersionInTag captures from an image's tag, or "".
+func (c *ImageCheck) VersionOf(image string) string {
+	if c == nil || c.VersionInTag == "" {
+		return ""
+	}
+	name, _, _ := strings.Cut(image, "@")
+	_, tag, _ := strings.Cut(path.Base(name), ":")
+	if match := regexp.MustCompile(c.VersionInTag).FindStringSubmatch(tag); match != nil {
+		return match[1]
+	}
+	return ""
 }
 
 func (c *ImageCheck) validate(fieldPath string, port int) []error {
@@ -118,6 +135,9 @@ func (c *ImageCheck) validate(fieldPath string, port int) []error {
 	errs := c.Run.WithPlaceholders(PlaceholderConfiguration, "", PlaceholderBootstrap, "").validateWithTarget(fieldPath+".run", port)
 	if c.Run.HTTP != nil || c.Run.Container != "" {
 		errs = append(errs, errors.New(fieldPath+`.run: supports only "argv" and "timeout"`))
+	}
+	if pattern, err := regexp.Compile(c.VersionInTag); c.VersionInTag != "" && (err != nil || pattern.NumSubexp() == 0) {
+		errs = append(errs, errors.New(fieldPath+".versionInTag: must be a regular expression with a group"))
 	}
 	return append(errs, c.Current.validateQuery(fieldPath+".current", port)...)
 }

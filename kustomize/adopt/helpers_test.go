@@ -48,7 +48,7 @@ func buildGeneratedTopology(t *testing.T, result adopt.Result, file string) adop
 	if err != nil {
 		t.Fatal(err)
 	}
-	if problems := rendering.AddReferencedFiles(top, subdirFS("", result.Files)); len(problems) > 0 {
+	if problems := rendering.AddReferencedFiles(top, subdirFS("", result.Files), "."); len(problems) > 0 {
 		t.Fatal(problems)
 	}
 	out := adoptionResult{

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/lists"
@@ -73,7 +74,11 @@ func awaitedReplicas(state regions.ClusterState, messages []string) []regions.Re
 	ids := append(planner.ExpectedReplicas(state), lists.Map(state.AllPods(), func(p regions.PodState) regions.ReplicaID {
 		return p.ID
 	})...)
+	all := strings.Join(messages, "\n")
 	return lists.Filter(ids, func(id regions.ReplicaID) bool {
+		if !strings.Contains(all, id.String()) && !strings.Contains(all, id.Pod()+" in "+id.Cluster) {
+			return false // compiling an expression for every replica is slow
+		}
 		named := `(^|\s)` + regexp.QuoteMeta(id.String()) + `\b|^PVC \S+-` + regexp.QuoteMeta(id.Pod()+" in "+id.Cluster+" to be deleted")
 		return slices.ContainsFunc(messages, regexp.MustCompile(named).MatchString)
 	})

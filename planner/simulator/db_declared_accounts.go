@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"quorate.dev/quorate/planner/database/accounts"
@@ -51,6 +52,9 @@ func (r accountsReader) CompareAccounts(_ context.Context, request accounts.Requ
 	}
 	for _, role := range request.Roles {
 		compare("role "+role.Name, strings.Join(append([]string{"LOGIN"}, role.MemberOf...), ", "))
+		if role.ConnectionLimit != nil {
+			compare("role "+role.Name+": connection limit", strconv.Itoa(*role.ConnectionLimit))
+		}
 	}
 	for _, database := range request.Databases {
 		compare("database "+database.Name, strings.Join(append([]string{"owned by " + database.Owner}, database.Extensions...), ", "))

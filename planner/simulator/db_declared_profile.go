@@ -67,7 +67,7 @@ func withSimulatedCommands(p profiles.Profile) profiles.Profile {
 			p.Import = &profiles.Import{Run: *simulatedHook(&p.Import.Run, verbImport)}
 		}
 		if check := p.Upgrade.ImageCheck; check != nil {
-			p.Upgrade.ImageCheck = &profiles.ImageCheck{Run: check.Run}
+			p.Upgrade.ImageCheck = &profiles.ImageCheck{Run: check.Run, VersionInTag: check.VersionInTag}
 		}
 		p.Upgrade.Finalization, p.Settings, p.EnvFlagConflict, p.Snapshots = nil, nil, nil, nil
 	})

@@ -109,7 +109,7 @@ func TestChangedDefaultsShareOneRestart(t *testing.T) {
 		c := k.prepareRun(f, "upgrade")
 		restarts := lists.Filter(c.plan.Defaults, func(d planner.ChangedDefault) bool { return d.Restart && d.Why != "" && d.Keep != "" })
 		assert.DeepEqual(t, lists.Map(restarts, func(d planner.ChangedDefault) string { return d.Setting + "=" + d.Before }),
-			[]string{"membership=static", "dataChecks=disabled"})
+			[]string{"membership=static", "dataChecks=disabled", regions.SettingZones + "=not enforced"})
 		f.mustRun(c)
 		k.verify(f)
 	})

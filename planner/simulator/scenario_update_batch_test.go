@@ -88,7 +88,9 @@ func TestUpdateRestartsOneZoneAtATime(t *testing.T) {
 
 func TestSingleGroupRestartsTwoMembersOnlyIfItsGoalAllows(t *testing.T) {
 	t.Parallel()
-	for goal, want := range map[regions.Failure][]int{regions.FailureNode: {1, 2, 2, 2}, regions.FailureRegion: {1, 1, 1, 1, 1, 1, 1, 1, 1}} {
+	for goal, want := range map[regions.Failure][]int{
+		regions.FailureNode: {1, 2, 2, 2}, regions.FailureRegion: {1, 1, 1, 1, 1, 1, 1, 1, 1},
+	} {
 		runSimulation(t, defaultOptions(), func(f *testSimulator) {
 			old, next := sevenMemberEtcd(etcdImageV1, goal), sevenMemberEtcd(etcdImageV2, goal)
 			if goal == regions.FailureRegion {

@@ -98,9 +98,9 @@ func TestInvalidComponentsAndPatches(t *testing.T) {
 	var output strings.Builder
 	const set = "target: {kind: StatefulSet}, "
 	for _, line := range []string{
-		"components: [../outside]", "components: [/etc]", "components: [.]", "components: ['https://example.com/x']", "components: [a, a]",
+		"components: [a/../..]", "components: [/etc]", "components: [.]", "components: ['https://example.com/x']", "components: [a, a]",
 		"components: a",
-		"patches: [{}]", "patches: [{patch: '[]', path: a.yaml}]", "patches: [{path: ../a.yaml}]", "patches: [{path: ''}]",
+		"patches: [{}]", "patches: [{patch: '[]', path: a.yaml}]", "patches: [{path: /a.yaml}]", "patches: [{path: ''}]",
 		"patches: [{patch: 'a: ['}]", "patches: [{patch: 'just text'}]", "patches: [{patch: '# nothing'}]",
 		"patches: [{patch: '- {op: add, path: /spec/x, value: 1}'}]", "patches: [{" + set +
 			"patch: '[{op: add, path: /spec/x, value: 1}]'}]",

@@ -220,7 +220,7 @@ func TestSuggestedChangeIsSufficientAndMinimal(t *testing.T) {
 			if after := s.applyChange(found); len(after.unmetGoalCodes(t)) > 0 {
 				t.Fatalf("%s is not enough:\n%s", found.describeEdits(topology, s.voters > 0), after.topologyYAML())
 			}
-			size, settings = found.additionCount(), found.changedSettingCount()
+			size, settings = found.additionCount(), min(1, found.voters)
 		}
 		for units := range min(size+1, 2) { // TestLargerSuggestedChangesAreMinimal covers more units
 			for changed := range 3 {
@@ -265,8 +265,7 @@ func TestLargerSuggestedChangesAreMinimal(t *testing.T) {
 		{"five voters", testLayout{one, [][]clusterSize{{{3, 3}}}, regions.FailureRegion, regions.FailureNone, 1, 5}},
 		{"a group of one", testLayout{group, [][]clusterSize{{{1, 1}}}, regions.FailureZone, regions.FailureNone, 1, 0}},
 		{"no zones", testLayout{one, [][]clusterSize{{{3, 0}}}, regions.FailureZone, regions.FailureNone, 1, 3}},
-		{"two at a time", testLayout{one, [][]clusterSize{{{3, 3}}, {{3, 3}}, {{3, 3}}}, regions.FailureRegion, regions.FailureZone, 2, 5}},
-		{"two settings", testLayout{one, [][]clusterSize{{{2, 2}}, {{2, 2}}, {{2, 2}}}, regions.FailureNone, regions.FailureNode, 2, 3}},
+		{"a setting", testLayout{one, [][]clusterSize{{{2, 2}}, {{2, 2}}, {{2, 2}}}, regions.FailureNone, regions.FailureNode, 2, 3}},
 	}
 	var output strings.Builder
 	for _, tt := range tests {

@@ -233,8 +233,8 @@ func profileCodeDocs() []CodeDoc {
 		{CodeOverlay, regions.SeverityError, "a kustomize overlay cannot be rendered or built from the profile or from spec.base"},
 		{
 			codeInvalidComponent, regions.SeverityError,
-			"an entry in \"components\" is listed twice, or is not a kustomize component under the " +
-				"topology file's directory",
+			"an entry in \"components\" is listed twice, or is not a kustomize component in the " +
+				"topology's Git work tree",
 		},
 		{
 			codeInvalidPatch, regions.SeverityError,

@@ -1,7 +1,6 @@
 package load
 
 import (
-	"io/fs"
 	"path"
 	"regexp"
 	"slices"
@@ -37,12 +36,13 @@ func (c customizationValidator) validateComponentsAndPatches(owner string, compo
 	}
 }
 
-// validateLocalPath requires a path under the topology file's directory; anything else could differ between machines.
+// validateLocalPath requires a relative path; anything else could differ between machines.
 func (c customizationValidator) validateLocalPath(at, name, code, example string) {
 	clean := path.Clean(name)
-	if name == "" || clean == "." || !fs.ValidPath(clean) || strings.ContainsAny(name, "\\\x00\n") || strings.Contains(name, "://") {
-		c.errorf(at, code, "use a relative path under the topology file's directory, such as "+example,
-			"%q is not a relative path under the topology file's directory", truncateForMessage(name))
+	if name == "" || clean == "." || path.Base(clean) == ".." || path.IsAbs(clean) || strings.ContainsAny(name, "\\\x00\n") ||
+		strings.Contains(name, "://") {
+		c.errorf(at, code, "use a path relative to the topology file, such as "+example,
+			"%q is not a relative path in the topology's Git work tree", truncateForMessage(name))
 	}
 }
 

@@ -139,7 +139,7 @@ func invalidProfileCases() []invalidTopologyCase {
 			code: codeUnknownResource, old: `requests: {cpu: "4", memory: 16Gi}`,
 			new: `requests: {cpu: "4", memory: 16Gi, "/gpu": "1"} # here`,
 		},
-		{code: codeInvalidComponent, old: "  network: {mode: flat}", new: "  components: [../spot] # here\n  network: {mode: flat}"},
+		{code: codeInvalidComponent, old: "  network: {mode: flat}", new: "  components: [/spot] # here\n  network: {mode: flat}"},
 		{
 			code: codeInvalidPatch, old: "          replicas: 3", new: "          patches: [{path: /spot.yaml}] # here\n          " +
 				"replicas: 3",

@@ -139,7 +139,7 @@ spec.regions[].clusters[].readReplicas: {to: 2, with: *postgres, later: free}
 spec.regions[].clusters[].pools: {later: free, but: but profile generic can only scale up}
 spec.regions[].clusters[].replicaIDBase: {to: 20, with: *identity, later: never}
 spec.regions[].clusters[].replicaIDBases: {later: never, but: except to add a pool}
-spec.regions[].clusters[].zones: {to: [us-east1-b, us-east1-c], later: free, but: but with `statefulSetPerZone` you can only append zones}
+spec.regions[].clusters[].zones: {to: [us-east1-b, us-east1-c], later: restarts, but: but with `statefulSetPerZone` you can only append zones}
 spec.regions[].clusters[].domain: {to: corp.example, later: restarts}
 spec.regions[].clusters[].dnsServers: {to: [10.96.0.54], later: never}
 spec.regions[].clusters[].podCIDRs: {to: [10.1.0.0/16, 10.9.0.0/16], later: free}

@@ -32,7 +32,7 @@ for the entries of a list. Durations are written like ` + "`30s`, `15m` or `1h30
 The *Mutable* column shows whether a field can be changed after installation:
 
 - *yes*: no replica restarts.
-- *yes, restarts replicas*: the affected replicas restart one at a time.
+- *yes, restarts replicas*: the affected replicas restart in a rolling update.
 - *no*: ` + "`quorate plan`" + ` refuses the change, and explains why and what to do instead.
 `
 

@@ -41,6 +41,21 @@ func withChangesSinceRelease(t *regions.Topology, objects []map[string]any) []ma
 	return objects
 }
 
+func addZoneAffinity(t *regions.Topology, cluster string, objects []map[string]any) {
+	c, _ := t.ClusterByName(cluster)
+	if len(c.Zones) == 0 || t.Spec.Base != "" || t.HasStatefulSetPerZone() {
+		return
+	}
+	var zones []any
+	for _, zone := range slices.Sorted(slices.Values(c.Zones)) {
+		zones = append(zones, zone)
+	}
+	inZones := map[string]any{"key": "topology.kubernetes.io/zone", "operator": "In", "values": zones}
+	term := map[string]any{"matchExpressions": []any{inZones}}
+	_ = unstructured.SetNestedField(manifest.FindObject(objects, "StatefulSet", t.Metadata.Name), []any{term}, "spec", "template", "spec",
+		"affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms") // the comparison would fail
+}
+
 func addEtcdDefaults(t *regions.Topology, sts map[string]any) {
 	containers, _, _ := unstructured.NestedFieldNoCopy(sts, "spec", "template", "spec", "containers")
 	etcd := containers.([]any)[0].(map[string]any)
@@ -96,6 +111,7 @@ func assertOnlyIntendedChanges(t *testing.T, name string, d *session.Deployment)
 	want := readReleasedOutput(t, name).Objects
 	for cluster, objects := range want {
 		want[cluster] = withChangesSinceRelease(d.Topology, objects)
+		addZoneAffinity(d.Topology, cluster, objects)
 		if server := d.Topology.InClusterDNSServer(); server != nil && server.ForwarderLimits == "" {
 			addForwarderLimits(t, objects, d.Desired[cluster], regions.DNSServerName(d.Topology.Metadata.Name))
 		}
@@ -122,11 +138,13 @@ func forEachReleasedTopology(t *testing.T, fixtures string, test func(t *testing
 	}
 }
 
-// A deployment from the init of commit ae066ec9 keeps its pod templates (see testdata/released-init/README.md).
+// A deployment from the init of commit ae066ec9 keeps its pod templates, apart from the affinity for its zones (see
+// testdata/released-init/README.md).
 func TestReleasedInitExamplesKeepTheirPodTemplates(t *testing.T) {
 	t.Parallel()
 	forEachReleasedTopology(t, "testdata/released-init", func(t *testing.T, name string, d *session.Deployment) {
 		for cluster, released := range readReleasedOutput(t, name).Objects {
+			addZoneAffinity(d.Topology, cluster, released)
 			spec := manifest.FindObject(released, "StatefulSet", "bank")["spec"]
 			assert.Assert(t, spec != nil)
 			assert.DeepEqual(t, manifest.FindObject(d.Desired[cluster], "StatefulSet", "bank")["spec"], spec)

@@ -72,16 +72,13 @@ func isPipeOrDescriptor(file, topologyDir string) bool {
 	return err == nil && !info.Mode().IsRegular() || isUnder("/dev/") || isUnder("/proc/")
 }
 
-// TopologyDirFS returns a file system confined to the topology's directory. It fails if that directory is outside the work tree, as /dev
-// is for a piped topology.
-func TopologyDirFS(file string) (fs.FS, error) {
-	fileDir := filepath.Dir(file)
+// TopologyDirFS is ReferencedDirFS for the topology's own directory, to which it is confined if there is no work tree. It fails if that
+// directory is outside the work tree, as /dev is for a piped topology.
+func TopologyDirFS(file string, allowedDirs []string) (fs.FS, string, error) {
 	if tree, err := topologyWorkTree(file); err == nil && tree != "" {
-		if resolved, err := resolveAbsPath(fileDir); err == nil && findGitWorkTree(resolved) == "" {
-			return nil, OutsideWorkTreeError{tree}
-		}
+		return ReferencedDirFS(file, filepath.Dir(file), allowedDirs)
 	}
-	return rootedFS{fileDir, "."}, nil
+	return rootedFS{filepath.Dir(file), "."}, ".", nil
 }
 
 // ReferencedDirFS returns a confined file system for a directory that the topology refers to, and the directory's path in it. It resolves

@@ -42,7 +42,7 @@ func TestCheckSymlinksRejectsEscapes(t *testing.T) {
 
 func TestTopologyDirFSConfinesReads(t *testing.T) {
 	dir := newWorkTreeWithSymlinks(t)
-	fileDir, err := TopologyDirFS(filepath.Join(dir, "w/in"))
+	fileDir, _, err := TopologyDirFS(filepath.Join(dir, "w/in"), nil)
 	assert.NilError(t, err)
 	for file, readable := range map[string]bool{
 		"in": true, "stays": true, "stays too": false, "leaves": false, "round": false, "git": false, ".git/config": false, "../out": false,

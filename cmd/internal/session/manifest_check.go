@@ -127,13 +127,12 @@ func (d *Deployment) findMisdirectedPatches(c regions.Cluster, overlay kustomize
 	if d.Topology.Spec.Base != "" {
 		checkDir(specBaseField, "base")
 	}
-	const copies = "topology" // the directory to which Rendering.AddReferencedFiles copies components and patch files
 	for _, a := range d.Topology.CustomizationsOf(c.Name) {
 		switch {
 		case a.Component != "":
-			checkDir(a.Path, path.Join(copies, a.Component))
+			checkDir(a.Path, d.Rendering.ComponentCopy(a.Component))
 		case a.Patch.Path != "":
-			check(a.Path, d.Rendering.Files[path.Join(overlay.Dir, copies, a.Patch.Path)])
+			check(a.Path, d.Rendering.Files[path.Join(overlay.Dir, kustomize.PatchCopy(a.Patch.Path))])
 		default:
 			check(a.Path, []byte(a.Patch.Patch))
 		}

@@ -35,7 +35,7 @@ func (d TopologyFile) withLineNumbers(problems regions.Problems) regions.Problem
 }
 
 // addReferencedFiles adds the component and patch files, whose paths are relative to the topology file.
-func (d TopologyFile) addReferencedFiles(r *kustomize.Rendering, t *regions.Topology) error {
+func (d TopologyFile) addReferencedFiles(r *kustomize.Rendering, t *regions.Topology, allowedDirs []string) error {
 	referencesFiles := func(o kustomize.Overlay) bool {
 		return slices.ContainsFunc(t.CustomizationsOf(o.Cluster), func(a regions.Customization) bool {
 			return a.Component+
@@ -45,13 +45,13 @@ func (d TopologyFile) addReferencedFiles(r *kustomize.Rendering, t *regions.Topo
 	if !slices.ContainsFunc(r.Overlays, referencesFiles) {
 		return nil
 	}
-	topologyDir, err := confinedfs.TopologyDirFS(d.File)
+	root, dir, err := confinedfs.TopologyDirFS(d.File, allowedDirs)
 	if err != nil {
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%s references component or patch files, but its directory \"%s\" %w",
 			d.File,
 			filepath.Dir(d.File), err)), "save the topology as a file next to its components and patches")
 	}
-	return d.invalidTopologyError(r.AddReferencedFiles(t, topologyDir))
+	return d.invalidTopologyError(r.AddReferencedFiles(t, root, dir))
 }
 
 // patchChecker validates the effect of a topology's components and patches (its additions) on the overlays.

@@ -181,7 +181,7 @@ func (s *Session) renderOverlays(parsed TopologyFile) (*Deployment, error) {
 		if err != nil {
 			return r, failure.WithHint(failure.InvalidInput(err), hintFixOverlays)
 		}
-		if err := parsed.addReferencedFiles(&r, t); err != nil {
+		if err := parsed.addReferencedFiles(&r, t, s.AlsoRead); err != nil {
 			return r, err
 		}
 		if parsed.editRendering != nil {

@@ -298,6 +298,7 @@ import:
 
 upgrade:
   imageCheck:
+    versionInTag: '^(?:pg)?(1[4-9]|2[0-4])(?:[._-]|$)' # not a year, such as 27.01
     current:
       argv: [cat, /data/pgdata/PG_VERSION]
       value: '^(\d+)'

@@ -45,6 +45,7 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       affinity:
+{{- template "nodeAffinity" .}}
         podAntiAffinity:
           # Preferred, because a required rule would also keep a member off this pod's node.
           preferredDuringSchedulingIgnoredDuringExecution:

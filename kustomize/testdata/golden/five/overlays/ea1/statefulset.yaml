@@ -10,6 +10,17 @@ spec:
   replicas: 3
   template:
     spec:
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions:
+                  - key: topology.kubernetes.io/zone
+                    operator: In
+                    values:
+                      - east-a
+                      - east-b
+                      - east-c
       containers:
         - name: cockroachdb
           # Appended to the command in the base.

@@ -10,6 +10,15 @@ spec:
   replicas: 0
   template:
     spec:
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions:
+                  - key: topology.kubernetes.io/zone
+                    operator: In
+                    values:
+                      - middle-a
       containers:
         - name: cockroachdb
           # Appended to the command in the base.

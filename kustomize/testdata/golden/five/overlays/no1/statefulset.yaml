@@ -10,6 +10,16 @@ spec:
   replicas: 2
   template:
     spec:
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions:
+                  - key: topology.kubernetes.io/zone
+                    operator: In
+                    values:
+                      - north-a
+                      - north-b
       containers:
         - name: cockroachdb
           # Appended to the command in the base.

@@ -10,6 +10,16 @@ spec:
   replicas: 2
   template:
     spec:
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions:
+                  - key: topology.kubernetes.io/zone
+                    operator: In
+                    values:
+                      - east-a
+                      - east-b
       containers:
         - name: etcd
           # Appended to the command in the base. Advertise DNS names, not IP addresses: peers and

@@ -10,6 +10,15 @@ spec:
   replicas: 1
   template:
     spec:
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions:
+                  - key: topology.kubernetes.io/zone
+                    operator: In
+                    values:
+                      - west-a
       containers:
         - name: etcd
           # Appended to the command in the base. Advertise DNS names, not IP addresses: peers and

@@ -10,6 +10,17 @@ spec:
   replicas: 3
   template:
     spec:
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions:
+                  - key: topology.kubernetes.io/zone
+                    operator: In
+                    values:
+                      - us-west1-a
+                      - us-west1-b
+                      - us-west1-c
       containers:
         - name: cockroachdb
           # Appended to the command in the base.
