@@ -214,9 +214,8 @@ func (a *app) promptForApproval(ctx context.Context, c changeRequest, plan *plan
 	if err := a.confirmUnfenced(ctx, plan.Recovery); err != nil {
 		return err
 	}
-	if !a.outTerminal || a.wantsJSON() {
-		view.WriteRunEstimate(a.err, a.stderrStyle(), plan) // the plan ends with this summary, but the user may not have seen it
-	}
+	fmt.Fprintln(a.err)
+	view.WriteRunEstimate(a.err, a.stderrStyle(), plan) // the plan starts with it, which may be off the screen
 	if plan.ReplacesExistingData() {
 		c.prompt, c.confirmByName = "This replaces the data of the database. To confirm, type the deployment name: ", true
 	}

@@ -57,10 +57,11 @@ func TestInterruptedRehearsal(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var output bytes.Buffer
 	p := &process{
-		in: strings.NewReader(""), out: cancelOnWrite{&output, cancel}, err: &output, env: func(string) string { return "" },
+		in: strings.NewReader(""), out: cancelOnWrite{io.Discard, cancel}, err: &output, env: func(string) string { return "" },
 		now: time.Now, random: strings.NewReader("123456"),
 	}
-	if code := p.runCommandLine(ctx, []string{"rehearse", "-f", "../../../docs/examples/bank/topology.yaml"}); code != ExitAborted {
+	args := []string{"rehearse", "-f", "../../../docs/examples/bank/topology.yaml", "--output=json"} // text is written only at the end
+	if code := p.runCommandLine(ctx, args); code != ExitAborted {
 		t.Errorf("exit %d, want %d", code, ExitAborted)
 	}
 	golden.Assert(t, output.String(), "interrupted-rehearsal.golden")

@@ -17,10 +17,10 @@ func (a *app) stderrStyle() view.Style { return a.detectStyle(a.errScreen != nil
 // detectStyle selects the colour, width and character set. Colour is used only on a terminal, and respects https://no-color.org.
 func (a *app) detectStyle(terminal bool) view.Style {
 	if !terminal {
-		return view.Style{}
+		return view.Style{ShowAll: a.showsAll, SuggestionsIfWrapped: a.suggestions}
 	}
 	plain := a.settings.GetBool("no-color") || a.env("NO_COLOR") != "" || a.isDumbTerminal()
-	style := view.Style{Colour: !plain, ASCII: !a.isUTF8Locale(), Suggestions: a.suggestions}
+	style := view.Style{Colour: !plain, ASCII: !a.isUTF8Locale(), Suggestions: a.suggestions, ShowAll: a.showsAll}
 	if a.termWidth != nil {
 		style.Width = a.termWidth()
 	}

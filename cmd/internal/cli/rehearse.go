@@ -151,7 +151,7 @@ func (a rehearseCmd) rehearse(ctx context.Context, o rehearseOptions, planFile s
 	if injectsFailure {
 		return a.rehearseFailures(ctx, scenario, plan, o)
 	}
-	printer := a.newRehearsalPrinter(sim, plan, o)
+	printer := view.NewRehearsalReport(a.rehearsalOutput(sim), plan, o.restartTime)
 	trace, err := sim.TraceRun(ctx, in, plan, printer.Event)
 	if ctx.Err() != nil { // the state of an interrupted simulation is meaningless
 		return simulationAbortedError(ctx)
@@ -164,9 +164,8 @@ func simulationAbortedError(ctx context.Context) error {
 	return fmt.Errorf("the simulation did not finish: %w", context.Cause(ctx))
 }
 
-func (a rehearseCmd) newRehearsalPrinter(sim *simulator.Simulator, plan *planner.Plan, o rehearseOptions) *view.RehearsalPrinter {
-	return view.NewRehearsalPrinter(view.OutputOptions{Out: a.out, JSON: a.wantsJSON(), Style: a.stdoutStyle(), Now: sim.Now}, plan,
-		o.restartTime)
+func (a rehearseCmd) rehearsalOutput(sim *simulator.Simulator) view.OutputOptions {
+	return view.OutputOptions{Out: a.out, JSON: a.wantsJSON(), Style: a.stdoutStyle(), Now: sim.Now}
 }
 
 // clearSimulatedClusterInfo removes the Kubernetes version and sandbox flag from a plan, because they describe only the simulator.

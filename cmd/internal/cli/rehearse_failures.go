@@ -60,7 +60,7 @@ func (a rehearseCmd) rehearseOneFailure(ctx context.Context, s rehearsalScenario
 	if s.saved == nil { // a saved plan is shared, and already has them
 		plan.Notes = append(plan.Notes, s.assumptions()...)
 	}
-	printer := view.NewFailureRehearsalPrinter(a.newRehearsalPrinter(sim, plan, o))
+	printer := view.NewFailureRehearsalPrinter(view.NewRehearsalPrinter(a.rehearsalOutput(sim), plan, o.restartTime))
 	outcome, err := sim.RunWithFailure(ctx, in, plan, trial, printer.Event)
 	if ctx.Err() != nil {
 		return simulationAbortedError(ctx)

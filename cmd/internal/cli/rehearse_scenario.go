@@ -158,7 +158,7 @@ func (a rehearseCmd) startFromTopologyFile(ctx context.Context, s *rehearsalScen
 	if err != nil {
 		return err
 	}
-	s.initial, s.initialFile = new(d.OfflinePlanInput()), file
+	s.initial, s.initialFile, s.desired.TrustsImageTags = new(d.OfflinePlanInput()), file, true
 	return nil
 }
 

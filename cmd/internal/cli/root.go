@@ -28,6 +28,7 @@ type app struct {
 	hasTopologyArg     bool // an argument has replaced -f
 	*process
 	settings    *viper.Viper
+	showsAll    bool
 	log         *slog.Logger
 	session     *session.Session // nil until the settings are loaded
 	planOptions plannerFlags
@@ -77,6 +78,7 @@ func (a *app) rootCommand() *cobra.Command {
 	flags.String("kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, else ~/.kube/config)")
 	flags.StringP("output", "o", "text", "output `format`: text or json")
 	flags.Bool("no-color", false, "disable coloured output (or set NO_COLOR)")
+	flags.Bool("show-all", false, "list every replica and step, instead of folding those that repeat")
 	flags.String("log-level", "warn", "log `level` on standard error: debug, info, warn or error")
 	flags.String("config", "", "YAML settings `file` with defaults for the global flags; QUORATE_* environment variables take precedence")
 	flags.String("state-dir", "", "`directory` for run journals (default: $XDG_STATE_HOME/quorate, else ~/.local/state/quorate)")
@@ -118,6 +120,7 @@ func (a *app) loadSettings(cmd *cobra.Command) error {
 	if err := cmp.Or(a.readSettingsFile(cmd.Root().PersistentFlags()), a.checkSettings()); err != nil {
 		return err
 	}
+	a.showsAll = a.settings.GetBool("show-all")
 	if out := a.settings.GetString("output"); out != "text" && out != "json" {
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("invalid --output %q: must be text or json", out)),
 			"pass --output text or --output json. If you did not pass --output, check QUORATE_OUTPUT and the settings file")

@@ -10,16 +10,15 @@ import (
 
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
-	"quorate.dev/quorate/regions"
 )
 
-// WritePlan prints a plan as text: the clusters, the changes, the steps with their fault tolerance, and a summary. An empty plan starts
-// with the summary.
+// WritePlan prints a plan as text: the verdict, the clusters, the changes, and the steps with their fault tolerance.
 func WritePlan(w io.Writer, s Style, p *planner.Plan) {
-	if p.Empty() {
-		s.writeWrapped(w, s.colourise(ansiBold, planSummary(p)), 0)
-		fmt.Fprintln(w)
-	}
+	s = s.fitted(p)
+	s.writeWrapped(w, s.colourise(ansiBold, planSummary(p)), 0)
+	WriteRunEstimate(w, s, p)
+	writePlanRefusals(w, s, p)
+	fmt.Fprintln(w)
 	fmt.Fprintf(w, "%s %s\n", s.colourise(ansiBold, "Plan for "+p.Deployment), s.colourise(ansiFaint, shortenDigest(p.Digest)))
 	writePlanRemoval(w, s, p.Removal)
 	writePlanClusters(w, s, p)
@@ -38,15 +37,9 @@ func WritePlan(w io.Writer, s Style, p *planner.Plan) {
 		fmt.Fprintln(w)
 		s.writeNote(w, note)
 	}
-	writePlanRefusals(w, s, p)
 	if len(p.UnreachableOrTerminating()) > 0 {
 		s.writeRestoreHint(w, p.RestorableRegions(), !p.Goal.Applies || p.Goal.Now.HasQuorum())
 	}
-	if !p.Empty() {
-		fmt.Fprintln(w)
-		s.writeWrapped(w, planSummary(p), 0)
-	}
-	WriteRunEstimate(w, s, p)
 }
 
 // WritePlanJSONLine prints a plan as one line of JSON, the first of a run's output.
@@ -174,69 +167,17 @@ func writePlanDNSRecords(w io.Writer, s Style, p *planner.Plan) {
 		s.writeWrapped(w, "  The run sends dynamic DNS updates to "+strings.Join(primaries, ", ")+". To see the records, run `quorate dns "+
 			"plan`.", 4)
 	}
+	var lines []string
 	for _, c := range p.DNS.Changes {
 		line := fmt.Sprintf("  %s %s", formatAction(s, string(c.Action)), strings.TrimSuffix(c.Name, "."))
 		if len(c.After) > 0 {
 			line += " " + s.colourise(ansiFaint, strings.Join(c.After, " "))
 		}
+		lines = append(lines, line)
+	}
+	for _, line := range s.foldOrdinals(lines) {
 		s.writeWrapped(w, line, 6)
 	}
-}
-
-func writePlanSteps(w io.Writer, s Style, p *planner.Plan) {
-	if len(p.Steps) == 0 {
-		return
-	}
-	s.writeHeading(w, "Steps")
-	for _, line := range p.Preamble {
-		s.writeWrapped(w, "   "+s.colourise(ansiFaint, s.symbol("·", "-"))+"  "+s.colourise(ansiFaint, line), 6)
-	}
-	var rows [][]string
-	for i := 0; i < len(p.Steps); i++ {
-		step := p.Steps[i]
-		checks := collectFollowUpSteps(p.Steps[i+1:], step.ID)
-		rows = append(rows, []string{
-			formatStepRange(i+1, checks.steps), step.Summary + checks.text, s.describeStepFaultTolerance(step, checks.faultTolerance),
-			s.colourise(ansiFaint, step.Why),
-		})
-		i += checks.steps
-	}
-	s.writeIndentedTable(w, s.inlineThirdColumn(rows))
-}
-
-func formatStepRange(first, more int) string {
-	if more == 0 {
-		return fmt.Sprintf("%2d", first)
-	}
-	return fmt.Sprintf("%2d–%d", first, first+more)
-}
-
-// followUpSteps are the health check and soak after a step, which share its line.
-type followUpSteps struct {
-	text           string
-	steps          int
-	faultTolerance *regions.FaultTolerance // during the last of them
-}
-
-func collectFollowUpSteps(steps []planner.Step, id string) followUpSteps {
-	var f followUpSteps
-	for _, s := range steps {
-		t := s.Traits()
-		if !strings.HasPrefix(s.ID, id+"/") || t.InlineLabel == "" {
-			break
-		}
-		f.steps++
-		f.faultTolerance = s.FaultTolerance
-		if t.IsHealthCheck {
-			f.text += ", check health"
-		} else {
-			f.text += ", " + t.InlineLabel
-		}
-		if t.Soaks {
-			f.text += " " + s.Payload.Duration
-		}
-	}
-	return f
 }
 
 func writePlanRefusals(w io.Writer, s Style, p *planner.Plan) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
@@ -79,8 +80,10 @@ func writePlanPVCExpansions(w io.Writer, s Style, steps []planner.Step) {
 		}
 		clusters[what] = append(clusters[what], step.Cluster)
 	}
-	for _, what := range order {
-		s.writeChangeLine(w, s.colourise(ansiYellow, "~ expand"), what, clusters[what])
+	for _, line := range s.foldOrdinals(lists.Map(order, func(what string) string {
+		return what + "  " + s.colourise(ansiFaint, strings.Join(clusters[what], ", "))
+	})) {
+		s.writeWrapped(w, "  "+s.colourise(ansiYellow, "~ expand")+" "+line, 6)
 	}
 }
 

@@ -14,7 +14,7 @@ func writeDeferredSteps(w io.Writer, s Style, p *planner.Plan) {
 	}
 	s.writeHeading(w, "Deferred until "+p.DeferredUntil())
 	for _, group := range groupDeferredSteps(p.Held) {
-		s.writeWrapped(w, "  "+strings.Join(group.summaries, "; "), 4)
+		s.writeWrapped(w, "  "+strings.Join(s.foldOrdinals(group.summaries), "; "), 4)
 		s.writeWrapped(w, "      "+s.colourise(ansiFaint, group.reason), 6)
 	}
 }

@@ -30,6 +30,13 @@ type RehearsalPrinter struct {
 
 // NewRehearsalPrinter returns a printer for a plan's rehearsal, and prints the simulation's assumptions.
 func NewRehearsalPrinter(t OutputOptions, plan *planner.Plan, restart time.Duration) *RehearsalPrinter {
+	if !t.JSON {
+		writeAssumptions(t, plan, restart)
+	}
+	return newRehearsalPrinter(t, plan)
+}
+
+func newRehearsalPrinter(t OutputOptions, plan *planner.Plan) *RehearsalPrinter {
 	r := &RehearsalPrinter{
 		out: t.Out, style: t.Style, json: t.JSON, steps: map[string]planner.Step{}, goalApplies: plan.Goal.Applies,
 		state: newRunState(plan),
@@ -37,21 +44,20 @@ func NewRehearsalPrinter(t OutputOptions, plan *planner.Plan, restart time.Durat
 	for _, s := range plan.Steps {
 		r.steps[s.ID] = s
 	}
-	if !r.json {
-		t.Style.writeWrapped(t.Out, fmt.Sprintf("Simulating the plan for %s (%s). The simulation assumes that a replica restarts in %s, "+
-			"and "+
-			"uses the topology's soak times.", plan.Deployment, texts.CountAs(len(plan.Clusters), "cluster", "clusters"),
-			FormatDuration(restart)), 0)
-		for _, note := range plan.Notes {
-			t.Style.writeNote(t.Out, note)
-		}
-		if plan.Goal.Conditional {
-			t.Style.writeNote(t.Out, "every result is conditional: the simulation assumes that the replicas form one database, which the "+
-				"profile cannot verify")
-		}
-		writeOptimismNotes(t, plan)
-	}
 	return r
+}
+
+func writeAssumptions(t OutputOptions, plan *planner.Plan, restart time.Duration) {
+	t.Style.writeWrapped(t.Out, fmt.Sprintf("The simulation of %s (%s) assumes that a replica restarts in %s, and uses the topology's "+
+		"soak times.", plan.Deployment, texts.CountAs(len(plan.Clusters), "cluster", "clusters"), FormatDuration(restart)), 0)
+	for _, note := range plan.Notes {
+		t.Style.writeNote(t.Out, note)
+	}
+	if plan.Goal.Conditional {
+		t.Style.writeNote(t.Out, "every result is conditional: the simulation assumes that the replicas form one database, which the "+
+			"profile cannot verify")
+	}
+	writeOptimismNotes(t, plan)
 }
 
 // writeOptimismNotes names the respects in which the real deployment may tolerate less than the simulated one.
@@ -135,7 +141,7 @@ func (r *RehearsalPrinter) Finish(trace simulator.RunTrace, err error) {
 	case r.json, err != nil && !errors.As(err, &stopped):
 		return
 	case err != nil:
-		r.style.writeWrapped(r.out, r.style.colourise(ansiRed, "The run would stop at this step")+", after "+
+		r.style.writeWrapped(r.out, r.style.colourise(ansiRed, "The run would stop at a failed step")+", after "+
 			FormatDuration(r.state.elapsedSinceStart(r.lastEventAt))+".",
 			progressHangingIndent)
 		return

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
@@ -206,14 +207,53 @@ func describePartition(p PoolStatus) string {
 
 func (p statusPage) replicaRows() [][]string {
 	rows := [][]string{slices.Insert([]string{"REPLICA", "STATUS", "VERSION", "DNS", "ZONE", "NODE"}, 2, p.Leadership.columns()...)}
-	p.forEachReplica(func(_ ClusterStatus, _ PoolStatus, m ReplicaStatus) {
-		rows = append(rows, slices.Insert([]string{
-			texts.SafeValue(m.ID.String()), p.style.colourise(p.replicaState(m)), cellOrDash(profiles.ShortImage(m.Image)), p.dnsState(m),
-			cellOrDash(m.Zone),
-			cellOrDash(m.Node),
-		}, 2, p.Leadership.cells(p.style, m.ID)...))
+	var keys []string
+	alike := map[string][][]string{}
+	p.forEachReplica(func(c ClusterStatus, pool PoolStatus, m ReplicaStatus) {
+		code, state := p.replicaState(m)
+		row := slices.Insert([]string{
+			texts.SafeValue(m.ID.String()), p.style.colourise(code, state), cellOrDash(profiles.ShortImage(m.Image)), p.dnsState(m),
+			cellOrDash(m.Zone), cellOrDash(m.Node),
+		}, 2, p.Leadership.cells(p.style, m.ID)...)
+		key := row[0]
+		if code == ansiGreen && m.DNSError == "" && (m.DNSState == dnsStateCorrect || m.DNSState == dnsStateUnknown) &&
+			p.WarningAbout(m.ID) == "" &&
+			!slices.ContainsFunc(p.HealthProblems, func(problem string) bool { return namesReplica(problem, m.ID) }) {
+			key = fmt.Sprint(c.Name, pool.Name, row[1:len(row)-2])
+		}
+		if alike[key] = append(alike[key], row); len(alike[key]) == 1 {
+			keys = append(keys, key)
+		}
+		rows = append(rows, row)
 	})
-	return rows
+	const maxUnfolded = 15
+	if len(rows[1:]) <= maxUnfolded || !slices.ContainsFunc(keys, func(key string) bool { return p.style.folds(len(alike[key])) }) {
+		return rows
+	}
+	return append(rows[:1], lists.FlatMap(keys, func(key string) [][]string { return p.foldReplicaRows(alike[key]) })...)
+}
+
+// foldReplicaRows merges the rows of healthy replicas that differ only in their names, zones and nodes.
+func (p statusPage) foldReplicaRows(rows [][]string) [][]string {
+	if !p.style.folds(len(rows)) {
+		return rows
+	}
+	column := func(i int) []string { return lists.Map(rows, func(row []string) string { return row[i] }) }
+	row := slices.Clone(rows[0])
+	row[0] = strings.Join(p.style.foldOrdinals(column(0)), ", ")
+	for i, noun := range map[int]string{len(row) - 2: "zone", len(row) - 1: "node"} {
+		if n := len(lists.SortedUnique(column(i))); n > 1 {
+			row[i] = texts.Count(n, noun)
+		}
+	}
+	return [][]string{row}
+}
+
+// namesReplica reports whether a text names a replica, by its ID or its host name.
+func namesReplica(text string, id regions.ReplicaID) bool {
+	return strings.Contains(text, id.Pod()+"."+id.Cluster) || slices.Contains(strings.FieldsFunc(text, func(r rune) bool {
+		return strings.ContainsRune(" ,:;()", r)
+	}), id.String())
 }
 
 // replicaState returns a word like the one that kubectl shows for the pod, and its colour.

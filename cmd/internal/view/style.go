@@ -18,8 +18,12 @@ type Style struct {
 	Width int
 	// ASCII restricts the output to ASCII (RFC 20).
 	ASCII bool
+	// ShowAll disables the folding of rows that repeat.
+	ShowAll bool
 	// Suggestions completes the commands in a text that is wrapped, or that a live display shows.
 	Suggestions *suggest.Completer
+	// SuggestionsIfWrapped becomes Suggestions for a text that is wrapped although there is no terminal.
+	SuggestionsIfWrapped *suggest.Completer
 }
 
 // SGR codes. The colours come from the terminal's palette, so they follow its theme.
