@@ -55,7 +55,8 @@ func TestCertManagerRenewalIsDistributed(t *testing.T) {
 		t.Error("the replicas did not get the certificates that cert-manager issued")
 	}
 	d.forceCertManagerRenewal(mounted, issued)
-	if job := d.runRenewalJob("usw1"); job.Code != 0 || d.certificateFromSecret("use1", mounted) != d.certificateFromSecret("use1", issued) {
+	if job := d.runRenewalJob("usw1"); job.Code != 0 ||
+		d.certificateFromSecret("use1", mounted) != d.certificateFromSecret("use1", issued) {
 		t.Errorf("a Job did not distribute the certificates of the same CA: %+v", job)
 	}
 	d.expectEmptyPlan()

@@ -33,6 +33,7 @@ func TestPipelineAppliesReviewedPlan(t *testing.T) {
 	code, output := p.runJob("plan")
 	assert.Assert(t, code == 0 && strings.Contains(p.pullRequestComment(), "usw1/reviewed-1"), "exit %d\n%s%s", code, output,
 		p.pullRequestComment())
+	assert.Assert(t, strings.Contains(p.pullRequestComment(), "Rehearsal complete"), p.pullRequestComment())
 	p.storeArtifactFile("newest", "plan", "bank.plan", "of another workflow")
 	for _, unknown := range []string{"", "another"} {
 		p.setMergedCommit(unknown)

@@ -1,5 +1,5 @@
-# .github/workflows/bank.yaml: posts the plan as a pull request comment, and applies that plan on merge. The directory `bank` contains bank.yaml and
-# every file it references. Runners need git, gh, quorate and network access to the clusters. Restrict the environment `bank` to the main branch,
+# .github/workflows/bank.yaml: posts a rehearsal and the plan on a pull request, and applies that plan on merge. The directory `bank` contains
+# bank.yaml and every file it references. Runners need git, gh, quorate and network access to the clusters. Restrict the environment `bank` to the main branch,
 # and store the secret APPLY_KUBECONFIG in it. For the file bank/allow-removal, see "Approve a scale-down" in docs/guides/pipelines.md.
 name: bank
 on:
@@ -28,10 +28,14 @@ jobs:
           out=$RUNNER_TEMP/bank code=0
           mapfile -t allow < <(git grep -h . HEAD -- bank/allow-removal | sed -n "s/^$(git rev-parse HEAD:bank/bank.yaml) /--allow-removal=/p")
           if [ -e bank/allow-removal ] && [ ${#allow[@]} = 0 ]; then echo "bank/allow-removal is outdated: delete or renew it"; exit 1; fi
+          git worktree add --quiet --force --detach "$out/before" HEAD^ # the previous topology, with its own patches
+          from=() && [ ! -e "$out/before/bank/bank.yaml" ] || from=(--from "$out/before/bank/bank.yaml")
+          quorate rehearse -f bank/bank.yaml "${from[@]}" --no-color "${allow[@]}" > "$out/rehearsal.txt" 2>&1 || code=$?
           quorate plan -f bank/bank.yaml --kubeconfig "$out/kubeconfig" -o "$out/bank.plan" --no-color "${allow[@]}" \
             > "$out/plan.txt" 2> "$out/said.txt" || code=$?
           [ -s "$out/plan.txt" ] || mv "$out/said.txt" "$out/plan.txt" # if there is no plan, post the error
-          { echo "\`quorate plan -f bank/bank.yaml\`, exit code $code:"; echo; tr '\r' ' ' < "$out/plan.txt" | sed 's/^/    /'; } > "$out/whole.md"
+          printf '`quorate plan -f bank/bank.yaml` after its rehearsal, exit code %s:\n\n' "$code" > "$out/whole.md"
+          echo | cat "$out/rehearsal.txt" - "$out/plan.txt" | tr '\r' ' ' | sed 's/^/    /' >> "$out/whole.md"
           cat "$out/whole.md" >> "$GITHUB_STEP_SUMMARY"
           head -c 60000 "$out/whole.md" > "$out/comment.md"
           cmp -s "$out/whole.md" "$out/comment.md" || printf '\n\n**Plan truncated:** see the job summary for the full plan.\n' >> "$out/comment.md"
