@@ -94,7 +94,8 @@ func (in Input) countInMembers(marker string) (count markerCount) {
 	for _, state := range in.availableStates() {
 		restrictsZones := map[string]bool{} // a cluster may list none, and a patch may replace the affinity
 		for _, sts := range state.StatefulSets {
-			restrictsZones[sts.Name] = hasMarker(NewestTemplate(sts), marker)
+			cluster, _ := in.Topology.ClusterByName(state.Cluster)
+			restrictsZones[sts.Name] = len(cluster.Zones) > 0 && hasMarker(NewestTemplate(sts), marker)
 		}
 		for _, id := range ExpectedMembers(state) {
 			r := replicas.Of(state, id)
@@ -126,6 +127,9 @@ func InstalledMembership(in Input) regions.InstalledValues {
 func InstalledValues(in Input, isDeferred bool) regions.InstalledValues {
 	values := in.installedPodValues(func(d profiles.PodDefault) bool {
 		live := in.countInLiveObjects("StatefulSet", d.Marker)
+		if in.IsRollback && d.Setting == regions.SettingZones && live.with > 0 {
+			live.without = 0 // the rollback restores the zones of those clusters
+		}
 		if in.IsRollback { // which also reverts an unfinished restart
 			return live.without > 0 || live.with > 0 && in.countInMembers(d.Marker).without > 0
 		}

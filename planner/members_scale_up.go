@@ -16,8 +16,8 @@ func scaleUp(ps *planState, b *planBuilder) {
 		return
 	}
 	scalesDownAfter := len(ps.replicasToRemove()) > 0 && ps.chooseScaleDownPhase() == scaleDownLast
-	for queue, members := replicasToAdd(ps, b), len(b.members.Layout.Members); len(queue) > 0; {
-		r, wave := queue[0], ps.nextWave(b, queue, members)
+	for queue, layout := replicasToAdd(ps, b), b.members.Layout; len(queue) > 0; {
+		r, wave := queue[0], ps.nextWave(layout, queue)
 		var step string
 		if len(wave) > 1 {
 			step = startWave(b, wave)
@@ -29,24 +29,32 @@ func scaleUp(ps *planState, b *planBuilder) {
 		}
 		addHealthCheck(ps, b, step)
 		addSoak(b, step, ps.Topology.Spec.Rollout.SoakDuration())
-		queue = queue[len(wave):]
-		members += len(lists.Filter(wave, func(r replica) bool { return ps.Topology.IsVotingPool(r.pool.name) }))
+		queue = lists.Difference(queue, wave)
+		for _, added := range lists.Filter(wave, func(r replica) bool { return ps.Topology.IsVotingPool(r.pool.name) }) {
+			layout.Members = append(slices.Clip(layout.Members), regions.Member{ID: added.id(), Region: added.pool.cluster.region})
+		}
 	}
 }
 
-// nextWave returns the first replicas of the queue that join together, because none of them changes a quorum. They at most double the
-// number of members. A database with fewer members than its ranges need gives each new one a vote in all of them.
-func (ps *planState) nextWave(b *planBuilder, queue []replica, members int) []replica {
-	layout := b.members.Layout
+// nextWave returns the first replica of the queue, and those that join with it because none of them changes a quorum. They are in one
+// region, whose members they at most double.
+//
+// A replica that does not start cannot be told from a member that has failed. Future voters therefore join together only if the database
+// tolerates the loss of their region, so that a failed wave can be removed again.
+func (ps *planState) nextWave(layout regions.Layout, queue []replica) []replica {
 	voters := max(layout.Voters, layout.SystemVoters)
 	for _, rule := range layout.Replication {
 		voters = max(voters, rule.Voters)
 	}
-	placesVotersLater := layout.Model == regions.ModelRanges && ps.Profile.Hooks.Groups != nil && members >= voters && !ps.expandingRegions
-	wave := lists.TakeWhile(queue[:min(len(queue), members)], func(r replica) bool {
+	placesVotersLater := layout.Model == regions.ModelRanges && ps.Profile.Hooks.Groups != nil && len(layout.Members) >= voters &&
+		!ps.expandingRegions && layout.FaultTolerance(nil).Survives[regions.FailureRegion]
+	region := queue[0].pool.cluster.region
+	members := len(lists.Filter(layout.Members, func(m regions.Member) bool { return m.Region == region }))
+	inRegion := lists.Filter(queue, func(r replica) bool { return r.pool.cluster.region == region })
+	wave := lists.TakeWhile(inRegion[:min(len(inRegion), members)], func(r replica) bool {
 		return (placesVotersLater || !ps.Topology.IsVotingPool(r.pool.name)) && r.pool.live != nil && r.pool.live.Parallel
 	})
-	return queue[:max(1, len(wave))]
+	return inRegion[:max(1, len(wave))]
 }
 
 // startWave scales each StatefulSet without waiting, and returns the ID of the step that then waits for all new replicas.

@@ -1,10 +1,14 @@
 package planner
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/regions"
 	"quorate.dev/quorate/regions/replicas"
@@ -13,24 +17,49 @@ import (
 // The built-in manifests have a node affinity for a cluster's `zones`. A volume cannot leave its availability zone, so a replica outside
 // them would never start again.
 
-// describeReplicaOutsideZones names a remaining replica whose volume the affinity would exclude, or returns "". An unscheduled pod is left
-// to the scheduler, which reports the conflict.
+// allowedZones returns the availability zones that a pod template's node affinity lists, or nil.
+func allowedZones(template map[string]any) (zones []string) {
+	terms, _, _ := unstructured.NestedFieldNoCopy(specOf(template), "affinity", "nodeAffinity",
+		"requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms")
+	var decoded []struct {
+		MatchExpressions []struct {
+			Key, Operator string
+			Values        []string
+		}
+	}
+	text, _ := json.Marshal(terms)     // it was decoded from JSON
+	_ = json.Unmarshal(text, &decoded) // the API server rejects any other form
+	for _, term := range decoded {
+		for _, e := range term.MatchExpressions {
+			if e.Key == "topology.kubernetes.io/zone" && e.Operator == "In" {
+				zones = append(zones, e.Values...)
+			}
+		}
+	}
+	return zones
+}
+
+// describeReplicaOutsideZones names a remaining replica whose volume the desired affinity may exclude, or returns "".
 func (ps *planState) describeReplicaOutsideZones(p *pool) string {
-	zones, state := p.cluster.spec.Zones, p.cluster.state
-	if !hasMarker(p.cluster.desiredStatefulSet(p.name), regions.ZoneAffinityMarker) || ps.Topology.HasStatefulSetPerZone() {
+	zones, state := allowedZones(podTemplate(p.cluster.desiredStatefulSet(p.name))), p.cluster.state
+	if len(zones) == 0 || ps.Topology.HasStatefulSetPerZone() {
 		return ""
 	}
 	for _, id := range p.firstReplicas(min(p.liveReplicas(), p.want)) {
-		r := replicas.Of(state, id)
-		if r.Pod == nil || r.Pod.Node == "" {
-			continue
-		}
-		switch zone := regions.ZoneOfPod(state, *r.Pod); {
-		case zone == "":
-			return fmt.Sprintf("the availability zone of the volume of %s is unknown, and may be outside the cluster's `zones`", id)
-		case !slices.Contains(zones, zone):
-			return fmt.Sprintf("the volume of %s is in availability zone %s, outside the cluster's `zones` (%s)", id, texts.SafeValue(zone),
-				strings.Join(zones, ", "))
+		hasVolume := slices.ContainsFunc(state.PVCs, func(pvc regions.PVCState) bool {
+			return pvc.Volume != "" && regions.IsPVCOfReplica(state, pvc, id)
+		})
+		switch pod := replicas.Of(state, id).Pod; {
+		case pod == nil || pod.Node == "":
+			if hasVolume {
+				return fmt.Sprintf("%s is not scheduled, so its volume may be outside the cluster's `zones`", id)
+			}
+		case regions.ZoneOfPod(state, *pod) == "":
+			return fmt.Sprintf("the volume of %s may be outside the cluster's `zones`, because its node has no zone label, or quorate "+
+				"lacks the permission to list nodes", id)
+		case !slices.Contains(zones, regions.ZoneOfPod(state, *pod)):
+			return fmt.Sprintf("the volume of %s is in availability zone %s, outside the cluster's `zones` (%s)", id,
+				texts.SafeValue(regions.ZoneOfPod(state, *pod)), strings.Join(zones, ", "))
 		}
 	}
 	return ""
@@ -40,20 +69,27 @@ func (ps *planState) describeReplicaOutsideZones(p *pool) string {
 func (ps *planState) zoneAffinityObstacle() string {
 	for _, p := range ps.everyPool() {
 		if problem := ps.describeReplicaOutsideZones(p); problem != "" {
-			return problem + ". Add its zone there, or move the replica with `quorate replace`"
+			return problem + ". List its zone there, move the replica with `quorate replace`, or remove `zones`"
 		}
 	}
 	return ""
 }
 
-// refuseReplicasOutsideZones covers an edit of `zones` once the StatefulSet has the affinity.
+// refuseReplicasOutsideZones covers an edit that narrows a cluster's `zones` once the deployment has the affinity.
 func refuseReplicasOutsideZones(ps *planState, b *planBuilder) {
+	if !ps.Topology.UsesProfileManifests() || !slices.ContainsFunc(ps.everyPool(), func(p *pool) bool {
+		return p.live != nil && len(allowedZones(NewestTemplate(*p.live))) > 0
+	}) {
+		return
+	}
 	for _, p := range ps.everyPool() {
-		if p.live == nil || !p.templateChanged || !hasMarker(NewestTemplate(*p.live), regions.ZoneAffinityMarker) ||
-			equalValues(specOf(NewestTemplate(*p.live))["affinity"], specOf(p.template)["affinity"]) {
+		if p.live == nil || !p.templateChanged {
 			continue
 		}
-		if problem := ps.describeReplicaOutsideZones(p); problem != "" && ps.Topology.UsesProfileManifests() {
+		if live := allowedZones(NewestTemplate(*p.live)); len(live) > 0 && len(lists.Difference(live, allowedZones(p.template))) == 0 {
+			continue
+		}
+		if problem := ps.describeReplicaOutsideZones(p); problem != "" {
 			b.addRefusal(Refusal{
 				Code: "volume-outside-zones", Cluster: p.cluster.name, Message: problem,
 				Hint: "keep that zone in `zones` for now. To leave it, cordon its nodes, move each of its replicas with `quorate " +

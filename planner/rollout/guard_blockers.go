@@ -57,8 +57,11 @@ func (g disruptionGuard) blockersInSnapshot(ctx context.Context, v clusterSnapsh
 	return check, missing
 }
 
+// exceedsBudget lets no other replica be down beside a batch, which was judged without it. Nor can a count of one quorum group's voters
+// show that a database's other groups keep their quorum.
 func (g disruptionGuard) exceedsBudget(others, targets int) bool {
-	return others+targets > g.run.Topology.Spec.Rollout.MaxUnavailable || targets == 0 && others > 0
+	hasOtherGroups := g.run.Profile.Hooks.Groups != nil && g.run.Topology.Spec.Survive.Model != regions.ModelRanges
+	return others+targets > g.run.Topology.Spec.Rollout.MaxUnavailable || others > 0 && (targets == 0 || g.step.IsBatch() || hasOtherGroups)
 }
 
 // describeStartingTargets lists the targets that are down but will recover by themselves.

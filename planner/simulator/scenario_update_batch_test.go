@@ -232,6 +232,26 @@ func TestPartitionedBatchIsWithdrawnIfAnotherReplicaFails(t *testing.T) {
 	})
 }
 
+// The groups were judged without that failure, and the count of all replicas would allow it.
+func TestBatchWaitsIfAnotherReplicaFailsBeforeTheFinalRead(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		f.mustApply(streamingDatabase(streamingV1, regions.FailureNone), "install")
+		c, hasFailed := f.prepareApply(streamingDatabase(streamingV2, regions.FailureNone), "upgrade"), false
+		c.fault = func(op string, _ int) writeFault {
+			if op == "refuse-evictions" && len(f.disruptionOrder) == 1 && !hasFailed {
+				hasFailed = true
+				pod := f.clusters["north"].sortedPods()[0]
+				pod.terminatePod(pod, "hand")
+			}
+			return noFault
+		}
+		f.mutateLocked(func() { f.maxDown = 0 })
+		f.mustRun(c)
+		f.readLocked(func() { assert.Check(f.t, hasFailed && f.maxDown == 2, "%d were down", f.maxDown) })
+	})
+}
+
 // randomGroups returns groups that meet the goal while one replica is down. Only some have several voters in one zone.
 func randomGroups(rng *rand.Rand, goal regions.Failure) (groups []string) {
 	voters := map[regions.Failure]int{regions.FailureNone: 3, regions.FailureNode: 5, regions.FailureZone: 7}[goal]
@@ -314,6 +334,24 @@ func TestScaleOutAddsWavesToAllRegionsInTurn(t *testing.T) {
 		f.mustRun(c)
 		f.assertConverged(bigger)
 		assert.Equal(f.t, len(f.disruptedReplicas()), 0)
+	})
+}
+
+func TestWaveThatCannotBeScheduledIsRemovedAgain(t *testing.T) {
+	t.Parallel()
+	runSimulation(t, defaultOptions(), func(f *testSimulator) {
+		w := cockroachTopology(imageV1)
+		f.mustApply(w, "install")
+		f.mutateLocked(func() {
+			for _, c := range f.clusters {
+				for node := range 6 {
+					c.setCordoned(node, true)
+				}
+			}
+		})
+		f.mustStop(f.prepareApply(w.withReplicas(6, 6, 6), "scale"))
+		f.mustApply(w, "revert")
+		assert.Assert(f.t, f.prepareApply(w, "again").plan.Empty())
 	})
 }
 

@@ -281,6 +281,11 @@
   was: "zones[r.id()] != \"\" && zones[r.id()] == zones[first.id()]"
   is: "zones[r.id()] != \"\""
   tests: [planner/simulator]
+- bug: a batch starts although the guard's final read shows another replica down
+  file: planner/rollout/guard_blockers.go
+  was: "(targets == 0 || g.step.IsBatch() || hasOtherGroups)"
+  is: "(targets == 0 || hasOtherGroups && targets < 0)"
+  tests: [planner/simulator]
 - bug: the leader stays in a batch
   file: planner/rollout/step_update_batch.go
   was: "if u.run.Profile.Hooks.LeadershipTransfer == nil {"

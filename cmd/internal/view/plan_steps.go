@@ -42,8 +42,8 @@ func writePlanSteps(w io.Writer, s Style, p *planner.Plan) {
 	})
 }
 
-// writeStepRows prints the rows for which label returns a first column. It omits a fault tolerance or a reason that an earlier row of the
-// same kind has just shown.
+// writeStepRows prints the rows for which label returns a first column. It omits the details that an earlier row of the same kind has
+// just shown, apart from the fault tolerance while replicas are down.
 func (s Style) writeStepRows(w io.Writer, p *planner.Plan, label func(stepRow) string) {
 	var table [][]string
 	shown := map[planner.Kind][2]string{}
@@ -57,7 +57,7 @@ func (s Style) writeStepRows(w io.Writer, p *planner.Plan, label func(stepRow) s
 		details := [2]string{s.describeStepFaultTolerance(step, r.checks.faultTolerance), step.Why}
 		cells := details
 		for i := range cells {
-			if isLarge && cells[i] == shown[step.Kind][i] {
+			if isLarge && cells[i] == shown[step.Kind][i] && (i > 0 || !step.Disruptive()) {
 				cells[i] = ""
 			}
 		}
@@ -201,7 +201,8 @@ func (r stepRow) representative(s Style) planner.Step {
 	}
 	how := " one at a time"
 	if slices.ContainsFunc(r.steps, planner.Step.IsBatch) {
-		how = fmt.Sprintf(" in %d batches", len(r.steps))
+		sizes := lists.Map(r.steps, func(s planner.Step) int { return len(s.Disrupts) })
+		how = fmt.Sprintf(" in %d batches of up to %d", len(r.steps), slices.Max(sizes))
 	}
 	before, after, _ := cutTargets(step)
 	step.Summary = before + strings.Join(s.foldOrdinals(names), ", ") + after + how

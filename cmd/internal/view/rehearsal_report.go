@@ -52,7 +52,7 @@ func (r *RehearsalReport) Finish(trace simulator.RunTrace, err error) {
 	w, s := r.options.Out, r.options.Style
 	r.printer.out = w
 	r.printer.Finish(trace, err)
-	s.writeWrapped(w, describePlanCounts(r.plan), 0)
+	s.writeWrapped(w, describePlanCounts(r.plan)+describeDeferredCount(r.plan), 0)
 	if e := r.plan.Estimate; e != nil && len(e.Undo.Final) > 0 {
 		s.writeHeading(w, "Irreversible")
 		for _, effect := range s.foldOrdinals(e.Undo.Final) {
@@ -63,8 +63,10 @@ func (r *RehearsalReport) Finish(trace simulator.RunTrace, err error) {
 		writePlanRemoval(w, s, r.plan.Removal)
 		writePlanDefaults(w, s, r.plan.Defaults)
 		writePlanChanges(w, s, r.plan)
+		writePlanLoadBalancers(w, s, r.plan)
 	}
 	r.writeSteps(w, s)
+	writeDeferredSteps(w, s, r.plan)
 	fmt.Fprintln(w)
 	writeAssumptions(r.options, r.plan, r.restart)
 }

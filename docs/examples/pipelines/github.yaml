@@ -30,7 +30,7 @@ jobs:
           if [ -e bank/allow-removal ] && [ ${#allow[@]} = 0 ]; then echo "bank/allow-removal is outdated: delete or renew it"; exit 1; fi
           git worktree add --quiet --force --detach "$out/before" HEAD^ # the previous topology, with its own patches
           from=() && [ ! -e "$out/before/bank/bank.yaml" ] || from=(--from "$out/before/bank/bank.yaml")
-          quorate rehearse -f bank/bank.yaml "${from[@]}" --no-color "${allow[@]}" > "$out/rehearsal.txt" 2>&1 || code=$?
+          quorate rehearse -f bank/bank.yaml "${from[@]}" --no-color "${allow[@]}" > "$out/rehearsal.txt" 2>&1 || true # the plan decides
           quorate plan -f bank/bank.yaml --kubeconfig "$out/kubeconfig" -o "$out/bank.plan" --no-color "${allow[@]}" \
             > "$out/plan.txt" 2> "$out/said.txt" || code=$?
           [ -s "$out/plan.txt" ] || mv "$out/said.txt" "$out/plan.txt" # if there is no plan, post the error
