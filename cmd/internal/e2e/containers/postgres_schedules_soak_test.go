@@ -73,6 +73,7 @@ func TestPostgresSchedules(t *testing.T) {
 	assert.Assert(t, len(reports) >= 6 && len(reports)%3 == 0, "a passed and a failed drill have three files each: %v", reports)
 	declare("select true", "work_mem: 8MB")
 	tofu("apply -auto-approve")
+	d.setSuspended("drill-restore", true) // on two cores, drills outlast their period, pile up, and starve the API servers
 	d.setSuspended("leader", false)
 
 	// The renewal replaces what is due, and the replicas load it.
@@ -89,6 +90,7 @@ func TestPostgresSchedules(t *testing.T) {
 
 	time.Sleep(time.Until(expires))
 	d.expectRevoked(first)
+	d.setSuspended("drill-restore", false)
 	d.stopClusters("eu1")
 	lost := time.Now()
 	d.waitForSuccess(lost, "renewal", "backup", "drill-restore")
