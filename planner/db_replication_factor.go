@@ -88,7 +88,7 @@ func raiseReplicationFactor(ps *planState, b *planBuilder) {
 func assumeRaisedReplication(ps *planState, b *planBuilder) {
 	b.members.Layout.Replication = ps.raisedReplicationRules()
 	b.plan.Goal.Replication = b.members.Layout.Replication
-	b.lowerGoalToAchievable(ps)
+	b.lowerGoalToAchievable()
 }
 
 func (ps *planState) raisedReplicationRules() []regions.ReplicationRule {

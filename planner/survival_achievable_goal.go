@@ -8,7 +8,7 @@ import (
 )
 
 // lowerGoalToAchievable sets SurvivalGoal.Achievable from the plan's current layout and rules.
-func (b *planBuilder) lowerGoalToAchievable(ps *planState) {
+func (b *planBuilder) lowerGoalToAchievable() {
 	p, layout := &b.plan.Goal, b.members.Layout
 	layout.Replication = regions.RulesAfterRebalancing(layout.Replication) // unplaced ranges are a reason to wait
 	steady, updating := layout.FaultTolerance(nil), layout.WorstFaultTolerance(1)
@@ -54,7 +54,7 @@ func (p *Plan) DisruptionViolation(e regions.FaultTolerance) string {
 }
 
 // noteAchievableGoal states the real fault tolerance of a layout that cannot meet its goal. It reports whether it covered survive.failure.
-func noteAchievableGoal(ps *planState, b *planBuilder) bool {
+func noteAchievableGoal(b *planBuilder) bool {
 	p, layout := b.plan.Goal, b.members.Layout
 	layout.Replication = regions.RulesAfterRebalancing(layout.Replication)
 	steady, updating := layout.FaultTolerance(nil), layout.WorstFaultTolerance(1)

@@ -59,7 +59,7 @@ func (b *planBuilder) initSurvivalGoal(ps *planState) {
 	shown.Layout = ps.withRecordedGoal(shown.Layout)
 	p.SteadyState, p.Now = shown.Layout.FaultTolerance(nil), shown.FaultTolerance()
 	b.plan.Goal, b.plan.Stage = p, ps.stage
-	b.lowerGoalToAchievable(ps)
+	b.lowerGoalToAchievable()
 }
 
 // SchedulingGuaranteeOf returns what the scheduling rules of the built manifests guarantee. It is nil if they guarantee the survival goal.
@@ -163,7 +163,7 @@ func (b *planBuilder) describeWeakestRule() string {
 // noteUnmetSurvivalGoal adds a note if the goal is not met even with every replica ready.
 func noteUnmetSurvivalGoal(ps *planState, b *planBuilder) {
 	switch p := b.plan.Goal; {
-	case noteAchievableGoal(ps, b):
+	case noteAchievableGoal(b):
 	case p.Source != goalBasisLive || p.Failure == "" || p.Failure == regions.FailureNone || p.SteadyState.Survives[p.Failure]:
 	case ps.expandingRegions && b.members.Layout.FaultTolerance(nil).Survives[p.Failure]:
 		b.addNote(fmt.Sprintf("the database does not tolerate the loss of one %s yet (required by survive.failure); it will at the end of "+

@@ -103,15 +103,13 @@ func (i *invariantChecker) checkPodTakedown(p *fakePod, cause string) {
 		return
 	}
 	i.checkDisruptionBudget(p)
-	// An external disruption after the decision may delay the controller, but does not stop it.
-	quiet := i.lastExternalChange.Before(p.lastWritten.Add(-2 * time.Second))
 	mates := i.downInBatchOf(p.id)
-	under := lists.Difference(slices.DeleteFunc(i.sim.database.underReplicatingAt(i.sim.now()), i.isLostOrEvacuated), mates)
-	if quiet && i.hasHealthCheck &&
-		slices.ContainsFunc(under, i.sim.holdsVoters) && !i.isOnlyLaggingStandby(p.id, under) {
-		i.reportViolation("%s was taken down while ranges were under-replicated", p.id)
-	}
-	if quiet {
+	// An external disruption after the decision may delay the controller, but does not stop it.
+	if i.lastExternalChange.Before(p.lastWritten.Add(-2 * time.Second)) {
+		under := lists.Difference(slices.DeleteFunc(i.sim.database.underReplicatingAt(i.sim.now()), i.isLostOrEvacuated), mates)
+		if i.hasHealthCheck && slices.ContainsFunc(under, i.sim.holdsVoters) && !i.isOnlyLaggingStandby(p.id, under) {
+			i.reportViolation("%s was taken down while ranges were under-replicated", p.id)
+		}
 		i.checkOthersReachable(p.id)
 	}
 	i.checkNoMembershipChange(p)

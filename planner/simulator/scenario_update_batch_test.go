@@ -187,7 +187,7 @@ func TestBatchWaitsForALaggingVoter(t *testing.T) {
 		f.mustApply(streamingDatabase(streamingV1, regions.FailureNone), "install")
 		f.placeGroups("east/bank-3 west/bank-1 north/bank-0")
 		f.mutateLocked(func() { f.database.laggingInGroups = map[regions.ReplicaID]bool{replicaIn("north", 0): true} })
-		f.mustStop(f.prepareApply(streamingDatabase(streamingV2, regions.FailureNone), "upgrade"))
+		_ = f.mustStop(f.prepareApply(streamingDatabase(streamingV2, regions.FailureNone), "upgrade"))
 		assert.Assert(f.t, !slices.Contains(f.disruptedReplicas(), replicaIn("east", 3)), f.disruptedReplicas())
 	})
 }
@@ -200,7 +200,7 @@ func TestFailedBatchStopsTheRunAndRollsBack(t *testing.T) {
 		runSimulation(t, defaultOptions(), func(f *testSimulator) {
 			f.mustApply(w, "install")
 			broken := w.withImage(imageBroken).withEdit(withoutCanary)
-			f.mustStop(f.prepareApply(broken, "upgrade"))
+			_ = f.mustStop(f.prepareApply(broken, "upgrade"))
 			assert.Equal(f.t, len(f.disruptedReplicas()), 2)
 			f.mustRun(f.prepareRollback(broken, "", "rollback"))
 			f.assertConverged(w)
@@ -349,7 +349,7 @@ func TestWaveThatCannotBeScheduledIsRemovedAgain(t *testing.T) {
 				}
 			}
 		})
-		f.mustStop(f.prepareApply(w.withReplicas(6, 6, 6), "scale"))
+		_ = f.mustStop(f.prepareApply(w.withReplicas(6, 6, 6), "scale"))
 		f.mustApply(w, "revert")
 		assert.Assert(f.t, f.prepareApply(w, "again").plan.Empty())
 	})

@@ -26,7 +26,7 @@ func ReadGroups(members regions.DatabaseMembers, stdout string) ([]survival.Grou
 	for i, row := range table.rows {
 		g, lagging := &groups[i], strings.Fields(row.columnText("lagging"))
 		g.Name = row.columnText("name")
-		for _, name := range strings.Fields(row.columnText("voters")) {
+		for name := range strings.FieldsSeq(row.columnText("voters")) {
 			m := byName[name]
 			if m.Replica != (regions.ReplicaID{}) && slices.Contains(g.Voters, m.Replica) {
 				m.Replica = regions.ReplicaID{} // a replica runs only one member
