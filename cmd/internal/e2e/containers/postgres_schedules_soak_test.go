@@ -96,6 +96,7 @@ func TestPostgresSchedules(t *testing.T) {
 	d.waitForSuccess(lost, "renewal", "backup", "drill-restore")
 	expectAlerts("ClusterUnreachable eu1", "EvictionWebhookDegraded ap1", "EvictionWebhookDegraded us1")
 	d.startClusters("eu1")
+	d.setSuspended("drill-restore", true)
 	d.waitForSchedule("leader", "a warning keeps the leader away",
 		func(h scheduleHealth) bool { return strings.Contains(h.Skipped, "[recent-crash]") })
 	d.mustKubectl("eu1", "-n", d.settings.Name, "delete", "pod", "alone-0") // or that warning would last ten minutes
