@@ -25,7 +25,12 @@ type natsDeployment struct{ workspace }
 // newNATSDeployment copies the example, adapts it to the sandbox, and creates the Secret that its README asks for.
 func newNATSDeployment(t *testing.T) *natsDeployment {
 	t.Helper()
-	d := &natsDeployment{newWorkspace(t)}
+	return newNATSDeploymentIn(t, sharedSandbox(t))
+}
+
+func newNATSDeploymentIn(t *testing.T, sandbox *containerSandbox) *natsDeployment {
+	t.Helper()
+	d := &natsDeployment{newWorkspaceIn(t, sandbox)}
 	d.copyExample("nats", natsNamespace)
 	for _, cluster := range clusterNames {
 		d.mustKubectl(cluster, "create", "secret", "generic", "nats-users", "--from-literal=SYS_PASSWORD=1e5sys",
@@ -131,6 +136,11 @@ done`
 func (d *natsDeployment) startPublisher() {
 	d.t.Helper()
 	d.nats("stream", "add", "ORDERS", "--subjects=orders.>", "--replicas=3", "--defaults")
+	d.startPublisherPod(natsPublisherScript)
+}
+
+func (d *natsDeployment) startPublisherPod(script string) {
+	d.t.Helper()
 	pods := d.sandbox.clients["eu1"].CoreV1().Pods(natsNamespace)
 	server, err := pods.Get(d.t.Context(), "events-0", metav1.GetOptions{})
 	assert.NilError(d.t, err)
@@ -142,7 +152,7 @@ func (d *natsDeployment) startPublisher() {
 			DNSPolicy: server.Spec.DNSPolicy, DNSConfig: server.Spec.DNSConfig,
 			Volumes: slices.DeleteFunc(server.Spec.Volumes, func(v corev1.Volume) bool { return !isNATSClientVolume(v.Name) }),
 			Containers: []corev1.Container{{
-				Name: "publisher", Image: box.Image, Command: []string{"sh", "-c", natsPublisherScript}, EnvFrom: box.EnvFrom,
+				Name: "publisher", Image: box.Image, Command: []string{"sh", "-c", script}, EnvFrom: box.EnvFrom,
 				Env: []corev1.EnvVar{
 					{Name: "XDG_CONFIG_HOME", Value: "/etc/nats-box"},
 					{Name: "NATS_CONTEXT", Value: "app"},

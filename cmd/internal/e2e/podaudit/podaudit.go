@@ -145,6 +145,11 @@ func (r *Recorder) replicasDownAt(cluster string, version uint64, removed map[st
 	return down
 }
 
+// MaxConcurrentlyDown returns the most replicas of a cluster that were not ready at once.
+func (r *Recorder) MaxConcurrentlyDown(cluster string) int {
+	return r.maxConcurrentlyDown(cluster, nil)
+}
+
 func (r *Recorder) maxConcurrentlyDown(cluster string, removed map[string]bool) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
