@@ -117,6 +117,7 @@ func allBenchmarks() []benchmark {
 		{"plan", "plan for 3, 30 and 100 clusters at 100 ms RTT", benchmarkPlan},
 		{"status", "status with an unreachable cluster or a dead replica", benchmarkStatus},
 		{"rollout", "rollout across 3 clusters", benchmarkRollingUpdate},
+		{"replicas", "routine commands with 3, 27 and 270 replicas", benchmarkReplicaGrowth},
 		{"load", "DNS queries per second, compared with other DNS servers", benchmarkDNSQueryRate},
 		{"update", "DNS updates to BIND, compared with nsupdate", benchmarkDNSUpdates},
 		{"names", "DNS server with 100,000 names", benchmarkLargeDNSZone},
