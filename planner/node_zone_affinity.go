@@ -69,7 +69,7 @@ func (ps *planState) describeReplicaOutsideZones(p *pool) string {
 func (ps *planState) zoneAffinityObstacle() string {
 	for _, p := range ps.everyPool() {
 		if problem := ps.describeReplicaOutsideZones(p); problem != "" {
-			return problem + ". List its zone there, move the replica with `quorate replace`, or remove `zones`"
+			return problem + ". Add the replica's availability zone to `zones`, move the replica with `quorate replace`, or remove `zones`"
 		}
 	}
 	return ""
@@ -92,8 +92,8 @@ func refuseReplicasOutsideZones(ps *planState, b *planBuilder) {
 		if problem := ps.describeReplicaOutsideZones(p); problem != "" {
 			b.addRefusal(Refusal{
 				Code: "volume-outside-zones", Cluster: p.cluster.name, Message: problem,
-				Hint: "keep that zone in `zones` for now. To leave it, cordon its nodes, move each of its replicas with `quorate " +
-					"replace`, and then remove the zone",
+				Hint: "restore the previous `zones`. To remove an availability zone, cordon its nodes, move each of its replicas with " +
+					"`quorate replace`, and then delete it from `zones`",
 			})
 		}
 	}

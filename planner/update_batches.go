@@ -53,7 +53,7 @@ func (ps *planState) batchObstacle(members regions.Membership, p *pool) string {
 	hasGroups := ps.Profile.Hooks.Groups != nil
 	switch {
 	case !hasGroups && !ps.Profile.SingleGroup || members.Layout.Model == regions.ModelNone:
-		return "the profile declares neither singleGroup nor hooks.groups"
+		return "the profile does not support batches (it declares neither singleGroup nor hooks.groups)"
 	case !p.live.Parallel:
 		return "podManagementPolicy OrderedReady starts one pod at a time"
 	case ps.hasUnavailableCluster(),
@@ -149,7 +149,8 @@ func (ps *planState) groupsLimit(p *Plan, layout regions.Layout, ids []regions.R
 	if goal := p.GoalDuringDisruption(); goal != "" && goal != regions.FailureNone {
 		loses += ", or its tolerance of the loss of one " + string(goal)
 	}
-	return size, fmt.Sprintf("replication group %s has too many voters there, and would lose %s", texts.SafeValue(group.Name), loses)
+	return size, fmt.Sprintf("replication group %s has too many voters in one availability zone, and would lose %s",
+		texts.SafeValue(group.Name), loses)
 }
 
 // withoutLag returns the groups as they are once the health check has passed.

@@ -25,7 +25,8 @@ func checkUpgradePath(ps *planState, b *planBuilder) {
 			from != "" && to != "" {
 			b.addRefusal(Refusal{
 				Code: "major-version-change",
-				Message: fmt.Sprintf("according to the image tags, %s changes from version %s to %s, which cannot read the same data",
+				Message: fmt.Sprintf("according to the image tags, %s changes from major version %s to %s, and their data formats "+
+					"are incompatible",
 					title, from, to),
 				Hint: "create a new deployment with the new version, and import the data into it. If the tags are not " +
 					"versions, a real run accepts the change, because it tests the image itself",

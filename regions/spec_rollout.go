@@ -5,8 +5,8 @@ type Rollout struct {
 	// Order lists the region names in the order in which they are updated. Default: the order of spec.regions, with those of
 	// spec.preferredLeaderRegions at the end and the most preferred last.
 	Order []string `yaml:"order,omitempty" json:"order,omitempty"`
-	// MaxUnavailable is the maximum number of replicas that an update restarts together. A batch shrinks to keep quorum and
-	// survive.whileUpdating.
+	// MaxUnavailable is the maximum number of replicas that can be down during an update, across all clusters. Above 1, replicas
+	// restart in batches if the profile supports it. A batch shrinks to keep quorum and survive.whileUpdating.
 	MaxUnavailable int    `yaml:"maxUnavailable,omitempty" json:"maxUnavailable,omitempty"`
 	Canary         Canary `yaml:"canary,omitempty" json:"canary,omitzero"`
 	// Soak is how long a run monitors health after updating a replica, before it continues with the next.

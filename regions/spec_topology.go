@@ -225,7 +225,7 @@ type Survive struct {
 	// requires.
 	Voters int `yaml:"voters,omitempty" json:"voters,omitempty"`
 	// the largest failure domain whose loss the database must tolerate while replicas are down for an update. Default:
-	// the largest that the layout tolerates in that state.
+	// the largest that the layout tolerates with one replica down.
 	WhileUpdating Failure `yaml:"whileUpdating,omitempty" json:"whileUpdating,omitempty"`
 	// Model is the quorum model used to compute fault tolerance: one group in which every replica votes (quorum-group), or many groups
 	// with a fixed number of voters each (ranges). Database profiles define it. With profile generic, it is required for any survival

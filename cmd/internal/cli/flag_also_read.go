@@ -12,7 +12,7 @@ const flagAlsoRead = "also-read"
 
 func addAlsoReadFlag(flags *pflag.FlagSet) {
 	flags.StringArray(flagAlsoRead, nil, "allow the topology to reference files in this `directory`, outside its Git work tree "+
-		"(repeatable)")
+		"(repeatable; does not apply to patches and components)")
 }
 
 // extraReadableDirs returns the directories allowed by --also-read or QUORATE_ALSO_READ.

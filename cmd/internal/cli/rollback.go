@@ -34,7 +34,7 @@ func rollbackCommand(a *app) *cobra.Command {
 			"differ from the current ones. " +
 			"Re-running the command does not roll back any further. Use --to to select another run from `quorate history`. If only a " +
 			"minority of clusters recorded the target run, you must confirm it in a terminal.\n\n" +
-			"rollback shows a plan and runs it like any other, one replica at a time, starting with replicas that fail to start. It " +
+			"rollback shows a plan and runs it like any other, starting with replicas that fail to start. It " +
 			"ignores rollout.requireBackup. Replicas added since the target run are removed, and replicas removed since then rejoin " +
 			"with empty volumes. A finalized database upgrade cannot be rolled back.\n\n" +
 			"Your topology file is not modified, so revert the change in that file too. Until you do, `quorate apply` refuses to roll " +

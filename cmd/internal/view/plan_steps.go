@@ -66,6 +66,9 @@ func (s Style) writeStepRows(w io.Writer, p *planner.Plan, label func(stepRow) s
 		} else {
 			cells[1] = "" // a pin between the updates
 		}
+		if checks, has := strings.CutPrefix(r.checks.text, ", "); has && len(r.steps) > 1 {
+			r.checks.text = "; after each: " + checks
+		}
 		if first := label(r); first != "" {
 			table = append(table, []string{first, step.Summary + r.checks.text, cells[0], s.colourise(ansiFaint, cells[1])})
 		}
