@@ -317,9 +317,12 @@ func (a drillCmd) predictOutcome(ctx context.Context, w *session.Clusters, fault
 		fmt.Fprintln(a.err, "Expected: "+expected)
 		return expected
 	}
-	wanted := w.OfflinePlanInput()
-	s := rehearsalScenario{desired: wanted, initial: &wanted, initialFile: "the topology", restartTime: 30 * time.Second}
-	expected, err := simulateFailure(ctx, s, simulator.FailureScenario{Loss: loss, Away: o.duration})
+	var expected simulator.ScenarioOutcome
+	wanted, err := a.session.SimulationInput(w.Deployment)
+	if err == nil {
+		s := rehearsalScenario{desired: wanted, initial: &wanted, initialFile: "the topology", restartTime: 30 * time.Second}
+		expected, err = simulateFailure(ctx, s, simulator.FailureScenario{Loss: loss, Away: o.duration})
+	}
 	switch {
 	case err == nil:
 		view.WriteSimulatedFailure(a.err, a.stderrStyle(), expected)

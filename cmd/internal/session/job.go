@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"quorate.dev/quorate/cmd/internal/failure"
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/kustomize"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/safety/evidence"
@@ -181,4 +183,28 @@ func (w *Clusters) readLiveTemplate(ctx context.Context, id regions.ReplicaID) (
 // QueryLeader returns the zero value if no replica reports that it is the leader.
 func (w *Clusters) QueryLeader(ctx context.Context, observed []planner.Observation) regions.ReplicaID {
 	return w.CollectEvidence(ctx, observed, evidence.Leadership).Leadership.Leader
+}
+
+// SimulationInput returns the input with which a simulation installs the deployment. A Job has only the live StatefulSets, and no file that
+// the topology refers to, so it gets the profile's manifests without patches and components.
+func (s *Session) SimulationInput(d *Deployment) (planner.Input, error) {
+	if !d.topologyFile.isRecorded {
+		return d.OfflinePlanInput(), nil
+	}
+	if d.Topology.Spec.Base != "" {
+		return planner.Input{}, errors.New("a Job cannot read the manifests in spec.base")
+	}
+	t := *d.Topology
+	t.Spec.Patches, t.Spec.Components, t.Spec.Regions = nil, nil, slices.Clone(t.Spec.Regions)
+	for i := range t.Spec.Regions {
+		t.Spec.Regions[i].Clusters = lists.Map(t.Spec.Regions[i].Clusters, func(c regions.Cluster) regions.Cluster {
+			c.Patches, c.Components = nil, nil
+			return c
+		})
+	}
+	plain, err := s.BuildDeployment(TopologyFile{File: d.File, Topology: &t})
+	if err != nil {
+		return planner.Input{}, err
+	}
+	return plain.OfflinePlanInput(), nil
 }

@@ -142,6 +142,8 @@ func TestScheduledBackups(t *testing.T) {
 	d.setSuspended("backup", true)
 	d.expectOnlyAllowedAccess("backup")
 	assert.Equal(t, d.runNow("us1", "drill-region-loss"), "0")
+	assert.Assert(t, !strings.Contains(d.inJobs("us1", "logs", "-l", "quorate.dev/task=drill-region-loss", "--all-containers", "--tail=-1"),
+		"the expected outcome is unknown"))
 	assert.Equal(t, d.runNow("eu1", "drill-evacuate"), "0")
 	d.setSuspended("backup", false)
 	operator.expectEmptyPlan()
