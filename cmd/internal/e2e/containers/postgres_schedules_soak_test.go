@@ -105,6 +105,8 @@ func TestPostgresSchedules(t *testing.T) {
 		return map[bool]string{false: fmt.Sprint(d.health())}[db.query("eu1", "select pg_is_in_recovery()") == "f"]
 	})
 	d.expectOneBackupPerPeriod(store, installed)
+	d.setSuspended("drill-restore", false)
+	d.waitForSuccess(lost, "drill-restore")
 	d.expectExit(0, subprocess.RunbookArgs(t, "schedules", "tokens renew")...)
 	d.waitForState("well")
 	d.expectExit(0, subprocess.RunbookArgs(t, "schedules", "status")...)
