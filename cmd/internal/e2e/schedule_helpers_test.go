@@ -46,3 +46,16 @@ func (d *testDeployment) runRenewalJob(cluster string) subprocess.Result {
 	cmd.Env = []string{"QUORATE_JOB_NAME=" + rand.Text()}
 	return subprocess.Run(d.t, cmd)
 }
+
+// writeKubeconfigAs impersonates a user without the plain HTTP proxy of impersonateUser, which the tokens of schedules do not allow.
+func (d *testDeployment) writeKubeconfigAs(user string) string {
+	d.t.Helper()
+	config, err := clientcmd.Load([]byte(d.sandbox.kubectl(d.t, "", "config", "view", "--flatten")))
+	assert.NilError(d.t, err)
+	for _, auth := range config.AuthInfos {
+		auth.Impersonate = user
+	}
+	file := filepath.Join(d.t.TempDir(), "kubeconfig")
+	assert.NilError(d.t, clientcmd.WriteToFile(*config, file))
+	return file
+}
