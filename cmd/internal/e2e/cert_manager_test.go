@@ -49,8 +49,7 @@ func TestCertManagerRenewalIsDistributed(t *testing.T) {
 	}
 	d.grantRBACMode("apply", "rights-renew")
 	operator := *d
-	operator.sandbox = new(*d.sandbox)
-	operator.sandbox.kubeconfig = d.writeKubeconfigAs("rights-renew")
+	operator.sandbox = &sandboxHandle{name: d.sandbox.name, kubeconfig: d.writeKubeconfigAs("rights-renew"), clients: d.sandbox.clients}
 	operator.expectExit(0, "certs", "renew", "--auto-approve")
 	if got := d.certificateFromSecret("use1", mounted); got == before || got != d.certificateFromSecret("use1", issued) {
 		t.Error("the replicas did not get the certificates that cert-manager issued")
