@@ -108,7 +108,7 @@ func (r *reconciledRepository) handOverReplicas() {
 	assert.Assert(t, cmp.Contains(r.reconcileOnce(unpatched), "round 1 ok"))
 	r.kubectlIn("usw1", "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: "+name+"}, spec: {updateStrategy: {rollingUpdate: "+
 		"{partition: 2}}}}", "apply", "--server-side", "--field-manager", "quorate-rollout", "-f", "-")
-	r.kubectlIn("use1", "", "apply", "--field-manager", "argocd-controller", "-k", overlay)
+	r.sandbox.kubectl(t, "", "--context", "use1", "apply", "--field-manager", "argocd-controller", "-k", overlay)
 
 	notes := strings.Join(r.mustPlan().Notes, "\n")
 	for _, annotation := range []string{"ssa: Merge", "last-applied-configuration"} {
