@@ -190,8 +190,7 @@ func (r *reconciledRepository) scaleDownInWorkflow() {
 	assert.NilError(t, os.Symlink(testEnv.quorate, filepath.Join(p.githubDir, "quorate")))
 	p.expressions["secrets.APPLY_KUBECONFIG"] = mustReadFile(t, r.sandbox.kubeconfig)
 	r.grantRBACMode("plan", "reconciled-planner")
-	planner, _ := r.sandbox.impersonateUser(t, "reconciled-planner")
-	p.expressions["secrets.PLAN_KUBECONFIG"] = mustReadFile(t, planner.kubeconfig)
+	p.expressions["secrets.PLAN_KUBECONFIG"] = mustReadFile(t, r.writeKubeconfigAs("reconciled-planner"))
 	r.settings.Replicas["usw1"] = 2
 	r.writeSpec("")
 	p.commitFile("bank/bank.yaml", mustReadFile(t, r.topologyPath()))
