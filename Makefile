@@ -240,7 +240,7 @@ SOAK_TIMEOUT ?= 30m
 RUN_SHARDS    = .ci/stages $(addprefix soak/,$(or $(SHARDS),$(shell .ci/soak --list $(1))))
 
 .PHONY: soak soak-stories soak-containers soak-versions
-soak: ## run the shards in .ci/stages.txt, at most 30 minutes each (race and journey: 60): SHARDS='recovery histories' (default: all, takes hours), SEEDS=5000, CHECKS=5000
+soak: ## run the shards in .ci/stages.txt, at most 30 minutes each (race, journey and nats: 60; postgres-jobs: 70): SHARDS='recovery histories' (default: all, takes hours), SEEDS=5000, CHECKS=5000
 	@$(call RUN_SHARDS)
 
 # The soak tests the newest Kubernetes, unless QUORATE_KUBERNETES=prebuilt selects conda-forge's.

@@ -45,7 +45,8 @@ func (d *workspace) applyAndCountDown(namespace string) []int {
 	return lists.Map(clusterNames, events.MaxConcurrentlyDown)
 }
 
-// Seven members tolerate three failures. A node in eu1 has two, so no other cluster may restart two while that node's loss is a goal.
+// Seven members tolerate three failures. One node in eu1 runs two members, so with `whileUpdating: node`, us1 and ap1 restart
+// one member at a time.
 func checkEtcdBatches(t *testing.T, sandbox *containerSandbox) {
 	t.Helper()
 	d := newEtcdDeploymentIn(t, sandbox, "seven")
@@ -69,9 +70,9 @@ func checkEtcdBatches(t *testing.T, sandbox *containerSandbox) {
 	assert.DeepEqual(t, d.applyAndCountDown("seven")[1:], []int{1, 1})
 
 	client.waitForWrites(10)
-	for _, phase := range client.stopAndCollectResults() {
-		assert.Assert(t, len(phase.Lost) == 0, "%+v", phase)
-	}
+	phases := client.stopAndCollectResults()
+	total := phases[len(phases)-1]
+	assert.Assert(t, total.Checked && len(total.Lost) == 0, "%+v", phases)
 }
 
 func spreadOverZones(deployment string) string {
