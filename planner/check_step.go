@@ -53,13 +53,25 @@ func (p *Plan) NeedsGuard(s Step) bool {
 	return s.Disruptive() && p.DisruptionOf(s).Class() != disruption.Installation && !findCheck(checkHealth).isExempt(p, s)
 }
 
-func (c StepCheck) checks() []checkedSteps {
+// checkedStep returns the step with the replicas that its next write disrupts.
+func (c StepCheck) checkedStep() Step {
 	step := c.Plan.stepToCheck(c.Step)
 	if len(c.TakesDown) > 0 {
 		step.Disrupts = c.TakesDown
 	} else if len(c.Stops) > 0 {
 		step.Disrupts = c.Stops
 	}
+	return step
+}
+
+// TargetClusters returns the clusters in which the step stops or starts replicas.
+func (c StepCheck) TargetClusters() []string {
+	step := c.checkedStep()
+	return ClustersOfReplicas(slices.Concat(step.Disrupts, step.Payload.Targets))
+}
+
+func (c StepCheck) checks() []checkedSteps {
+	step := c.checkedStep()
 	return lists.Filter(applicableChecks(c.Plan, []Step{step}), func(check checkedSteps) bool {
 		// An overlay starts no pod, and a plan may apply it in order to repair the database.
 		return check.beforeStep && !step.Traits().Overlay
@@ -158,8 +170,11 @@ func (c StepCheck) liveMembers(ps *planState) regions.Membership {
 
 // isForceRemoved reports whether the cluster is being removed, and no step that is still to run removes its members.
 func (c StepCheck) isForceRemoved(ps *planState, cluster string) bool {
+	if !regions.IsClusterBeingRemoved(ps.fullTopology, cluster) {
+		return false
+	}
 	remaining := c.Plan.Steps[max(0, slices.IndexFunc(c.Plan.Steps, func(s Step) bool { return s.ID == c.Step.ID })):]
-	return regions.IsClusterBeingRemoved(ps.fullTopology, cluster) && !slices.ContainsFunc(remaining, func(s Step) bool {
+	return !slices.ContainsFunc(remaining, func(s Step) bool {
 		return slices.Contains(s.Payload.RemovedClusters, cluster) || slices.Contains(ClustersOfReplicas(s.Payload.Targets), cluster)
 	})
 }

@@ -144,13 +144,13 @@ func (ps *planState) desiredObjects(s *targetCluster) []map[string]any {
 
 // ConfigMapsToRead returns, by cluster, the ConfigMaps that configure the database and are not in its overlay: those that users manage
 // themselves, and earlier versions of generated ones. If the overlay was not compared, it also returns the overlay's own, which may have
-// been edited. The caller reads them into Input.ConfigMaps.
-func ConfigMapsToRead(in Input) map[string][]string {
+// been edited. The caller reads them into Input.ConfigMaps. If any clusters are given, it omits the others.
+func ConfigMapsToRead(in Input, clusters ...string) map[string][]string {
 	in.ConfigMaps = nil
 	ps, out := newPlanState(in), map[string][]string{}
 	for _, p := range ps.everyPool() {
 		s := p.cluster
-		if s.isUnavailable() || s.beingRemoved {
+		if s.isUnavailable() || s.beingRemoved || len(clusters) > 0 && !slices.Contains(clusters, s.name) {
 			continue
 		}
 		desired := manifest.NewWorkload(ps.Topology, s.spec, s.desiredStatefulSet(p.name), s.desired)

@@ -39,6 +39,10 @@ const (
 // FindLostNode returns nil if the replica is up, or depends on no node that is known to be down. Kubernetes itself deletes the pods of a
 // node that no longer exists; see LostVolumeReason for its volumes.
 func FindLostNode(state ClusterState, id ReplicaID) *LostNode {
+	pod := FindPod(state, id)
+	if pod != nil && pod.IsUp() {
+		return nil
+	}
 	name, volume := "", VolumeMovable
 	for _, c := range state.PVCs {
 		switch {
@@ -49,12 +53,11 @@ func FindLostNode(state ClusterState, id ReplicaID) *LostNode {
 			volume = VolumeUnknown
 		}
 	}
-	pod := FindPod(state, id)
 	if pod != nil && pod.Node != "" {
 		name = pod.Node
 	}
 	at := slices.IndexFunc(state.Nodes, func(n NodeState) bool { return n.Name == name && (!n.Ready || n.OutOfService) })
-	if at < 0 || pod != nil && pod.IsUp() {
+	if at < 0 {
 		return nil
 	}
 	node := state.Nodes[at]

@@ -45,8 +45,11 @@ func ReplicasWithPVCs(state ClusterState, pools []string) []ReplicaID {
 
 // IsPVCOfReplica reports whether a PVC in the cluster belongs to the replica.
 func IsPVCOfReplica(state ClusterState, pvc PVCState, id ReplicaID) bool {
-	pool, ordinal, ok := ParsePVCName(pvc.Name, append(state.observedPoolNames(), id.Pool))
-	return ok && pool == id.Pool && ordinal == id.Ordinal
+	if _, ordinal, ok := ParsePVCName(pvc.Name, []string{id.Pool}); !ok || ordinal != id.Ordinal {
+		return false // listing the other pools takes time for each pod
+	}
+	pool, _, _ := ParsePVCName(pvc.Name, append(state.observedPoolNames(), id.Pool))
+	return pool == id.Pool
 }
 
 func (s ClusterState) observedPoolNames() []string {

@@ -134,7 +134,9 @@ func (b stepBase) collectEvidence(ctx context.Context, check planner.StepCheck, 
 	if slices.Contains(kinds, evidence.Reports) {
 		in.Observed = append(in.Observed, b.observeLostClusters(ctx)...)
 	}
-	return b.newCollector().Collect(ctx, in, b.run.plan, kinds...)
+	queries := b.newCollector()
+	queries.ConfigMapClusters = check.TargetClusters()
+	return queries.Collect(ctx, in, b.run.plan, kinds...)
 }
 
 func (b stepBase) plannerInput(seen clusterSnapshot) planner.Input {

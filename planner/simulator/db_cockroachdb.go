@@ -62,7 +62,7 @@ func (d *fakeCockroachDB) execCommand(id regions.ReplicaID, argv []string) rollo
 	switch {
 	case slices.Contains(argv, "bash"):
 		return d.genericDatabase.execCommand(id, argv)
-	case d.hasData && !d.sim.currentVoters().HasSystemQuorum():
+	case d.hasData && !d.sim.answersQueries():
 		return d.noQuorumResult(id)
 	case d.partitioned[id], d.networkFaultOf(id) == planner.FaultDNS:
 		return rollout.ExecResult{Stderr: "ERROR: the database does not answer: context deadline exceeded", ExitCode: 1}

@@ -83,7 +83,7 @@ func (d *fakeCockroachDB) checkVolumeDiscard(e *databaseMember) {
 func (d *fakeCockroachDB) advanceDecommissions() {
 	elapsed := d.sim.since(d.movedUntil)
 	d.movedUntil = d.sim.now()
-	if d.stalled || !d.sim.hasQuorum() {
+	if elapsed == 0 || d.stalled || !d.sim.hasQuorum() {
 		return
 	}
 	for _, e := range d.members {

@@ -17,7 +17,7 @@ const decisionWindow = 2 * time.Second
 // that the StatefulSet controller is about to stop because of this write or an earlier one.
 func (r *simulatedRun) applyKeepingQuorum(op string, apply func() error) error {
 	f, d := r.sim, r.sim.database
-	if !d.initialised || !f.hasQuorumModel() || op == "renew" || op == "record" || r.acceptsOutage() {
+	if !d.initialised || !f.hasQuorumModel() || cannotAffectPods(op) || op == "record" || r.acceptsOutage() {
 		return apply()
 	}
 	wasAvailable, wasLive := f.isAvailableBeforeWrite(), make([]bool, len(d.members))

@@ -12,22 +12,24 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// withoutZone drops the zone of east/bank-0 from the cluster's list.
-func (w testTopology) withoutZone() testTopology {
+func (w testTopology) withEastZones(zones ...string) testTopology {
 	return w.withEdit(func(t *regions.Topology) {
 		t.Spec.Regions = slices.Clone(t.Spec.Regions)
 		east := &t.Spec.Regions[1]
 		east.Clusters = slices.Clone(east.Clusters)
-		east.Clusters[0].Zones = []string{"east-b", "east-c"}
+		east.Clusters[0].Zones = zones
 	})
 }
 
 // planWithFirstPodIn edits the observation, because the simulator's nodes follow the topology's zones.
+// With an empty zone, the pod is not scheduled.
 func (f *testSimulator) planWithFirstPodIn(zone string, w testTopology) *planner.Plan {
 	in := f.observeInput(w, "plan")
 	for _, o := range in.Observed {
 		if pod := regions.FindPod(o.State, replicaIn("east", 0)); pod != nil && o.State.Cluster == "east" {
-			pod.Zone = zone
+			if pod.Zone = zone; zone == "" {
+				pod.Node = ""
+			}
 		}
 	}
 	return planner.Build(in)
@@ -49,8 +51,16 @@ func TestZoneAffinityIsAddedWithOneRestart(t *testing.T) {
 		f.assertPodsRestartedOnce(before)
 		assert.Assert(t, f.prepareWithInstalledValues(w, "again", false).plan.Empty())
 
-		narrowed := f.planWithFirstPodIn("east-a", w.withoutZone())
-		codes := lists.Map(narrowed.Refusals, func(r planner.Refusal) string { return r.Code })
-		assert.DeepEqual(t, codes, []string{"volume-outside-zones"})
+		for _, zone := range []string{"east-a", ""} {
+			narrowed := f.planWithFirstPodIn(zone, w.withEastZones("east-b", "east-c"))
+			codes := lists.Map(narrowed.Refusals, func(r planner.Refusal) string { return r.Code })
+			assert.DeepEqual(t, codes, []string{"volume-outside-zones"})
+		}
+		assert.Equal(t, len(f.planWithFirstPodIn("", w.withEastZones("east-a", "east-b", "east-c", "east-d")).Refusals), 0)
+
+		f.mustApply(w.withEastZones(), "without zones")
+		rollback := f.observeInput(w, "rollback")
+		rollback.IsRollback = true
+		assert.Equal(t, len(planner.InstalledValues(rollback, false)), 0, "the other clusters would lose their affinity")
 	})
 }

@@ -15,6 +15,9 @@ type changeCounters struct {
 
 	runningCount  int // valid at runningAt
 	runningAt     cacheVersion
+	answers       bool // valid at answersAt and answersTime
+	answersAt     cacheVersion
+	answersTime   time.Time
 	sortedNames   []string // the clusters of sortedNamesOf
 	sortedNamesOf *regions.Topology
 }
@@ -29,6 +32,15 @@ func (c *fakeCluster) stateVersion() cacheVersion {
 func (c *fakeCluster) invalidateCache() {
 	c.localChanges++
 	c.sim.clusterChanges++
+}
+
+// answersQueries reports whether the system ranges have a quorum. A health check queries all clusters at the same moment.
+func (f *Simulator) answersQueries() bool {
+	version := cacheVersion{f.globalChanges, f.clusterChanges}
+	if f.answersAt != version || !f.answersTime.Equal(f.now()) {
+		f.answers, f.answersAt, f.answersTime = f.currentVoters().HasSystemQuorum(), version, f.now()
+	}
+	return f.answers
 }
 
 // lockCheckCache records until when a run certainly holds the lock, provided that the counters do not change.

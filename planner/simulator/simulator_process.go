@@ -173,7 +173,7 @@ func (r *simulatedRun) applyWriteWithFaults(c *fakeCluster, op string, apply fun
 	default:
 		c.invalidateCache()
 	}
-	if op != "renew" {
+	if !cannotAffectPods(op) {
 		checkRetainedPVsListed(r.sim) // the process can be killed after any write
 	}
 	switch f {
@@ -184,6 +184,11 @@ func (r *simulatedRun) applyWriteWithFaults(c *fakeCluster, op string, apply fun
 	default: // no fault, or handled above
 	}
 	return err
+}
+
+// cannotAffectPods is true for the frequent writes that change no pod, no volume and no record of them.
+func cannotAffectPods(op string) bool {
+	return op == "renew" || op == "refuse-evictions" || op == "allow-evictions"
 }
 
 // crashProcess simulates kill -9.

@@ -27,6 +27,8 @@ type Collector struct {
 	Quorum func(ctx context.Context, in planner.Input, running []regions.ReplicaID) []dboutput.QuorumStatus
 	// ConfigMap reads a ConfigMap in the deployment's namespace. The data is nil if the ConfigMap does not exist.
 	ConfigMap func(ctx context.Context, cluster, name string) (map[string]string, error)
+	// ConfigMapClusters, if set, are the only clusters whose ConfigMaps are needed.
+	ConfigMapClusters []string
 	// GeneratedSecret reads the Secret with the profile's generatedSecrets. The data is empty if it does not exist.
 	GeneratedSecret func(ctx context.Context, cluster string) (map[string]string, error)
 	// Accounts reads the connection Secrets, and the databases and roles.

@@ -371,7 +371,7 @@ func perCluster[Request, Response any](c Collector, requests map[string]Request,
 }
 
 func (c Collector) configMaps(ctx context.Context, in planner.Input, _ *planner.Plan) outcome {
-	names := planner.ConfigMapsToRead(in)
+	names := planner.ConfigMapsToRead(in, c.ConfigMapClusters...)
 	if len(names) > 0 && c.ConfigMap == nil {
 		return outcome{err: errNoConnection}
 	}

@@ -20,15 +20,7 @@ import (
 
 // Real databases restart in batches, in three regions of two zones with one node each.
 func TestBatchesOfEtcdAndNATS(t *testing.T) {
-	skipUnlessConfigured(t)
-	stopSharedSandbox() // two sandboxes overload a small machine
-	sandbox := newContainerSandbox("zones")
-	sandbox.nodes = 2
-	t.Cleanup(sandbox.stop)
-	assert.NilError(t, sandbox.startClusters())
-	for _, cidrs := range sandbox.podCIDRs { // the first node's range is the start of the cluster's
-		cidrs[0] = strings.Replace(cidrs[0], "/24", "/22", 1)
-	}
+	sandbox := startTwoNodeSandbox(t, "zones")
 	t.Run("etcd", func(t *testing.T) { checkEtcdBatches(t, sandbox) })
 	t.Run("NATS", func(t *testing.T) { checkNATSBatches(t, sandbox) })
 }

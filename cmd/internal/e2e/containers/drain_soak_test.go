@@ -25,8 +25,8 @@ import (
 
 const webhookSpec = `evictionWebhook: {image: "quorate.test/quorate:test"}`
 
-// newDrainDeployment starts clusters with two nodes, so that an evicted pod has somewhere to go.
-func newDrainDeployment(t *testing.T, name string) *etcdDeployment {
+// startTwoNodeSandbox starts clusters with two nodes, each in its own availability zone.
+func startTwoNodeSandbox(t *testing.T, name string) *containerSandbox {
 	t.Helper()
 	skipUnlessConfigured(t)
 	stopSharedSandbox() // two sandboxes overload a small machine
@@ -34,10 +34,16 @@ func newDrainDeployment(t *testing.T, name string) *etcdDeployment {
 	sandbox.nodes = 2
 	t.Cleanup(sandbox.stop)
 	assert.NilError(t, sandbox.startClusters())
-	d := newEtcdDeploymentIn(t, sandbox, name)
-	for i, c := range d.settings.Clusters { // the first node's range is the start of the cluster's
-		d.settings.Clusters[i].PodCIDR = strings.Replace(c.PodCIDR, "/24", "/22", 1)
+	for _, cidrs := range sandbox.podCIDRs { // the first node's range is the start of the cluster's
+		cidrs[0] = strings.Replace(cidrs[0], "/24", "/22", 1)
 	}
+	return sandbox
+}
+
+// newDrainDeployment has a second node in each cluster, so that an evicted pod has somewhere to go.
+func newDrainDeployment(t *testing.T, name string) *etcdDeployment {
+	t.Helper()
+	d := newEtcdDeploymentIn(t, startTwoNodeSandbox(t, name), name)
 	t.Cleanup(func() {
 		for _, cluster := range clusterNames {
 			if t.Failed() {
