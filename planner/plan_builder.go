@@ -32,6 +32,7 @@ type planBuilder struct {
 	postponedScripts []string
 	// updatesDeferredBy is why no healthy member is updated, if the update would introduce a changed default.
 	updatesDeferredBy string
+	smallerBatches    []smallerBatch
 	// postponesProxies is set if steps of their own apply the proxies' objects.
 	postponesProxies bool
 	// loadBalancers is nil until an operation needs it.

@@ -35,7 +35,8 @@ func buildApplyRequest(in Input, request applyRequest, appliesDatabaseSettings b
 	last := slices.Concat([]planningPass{takeFirstBackup}, forRemainingClusters(finishReadReplicas), []planningPass{listDNSChanges})
 	return runPlanningPasses(ps.withMembershipChanges(), request,
 		slices.Concat(validationPasses(), first, forRemainingClusters(steps...), last),
-		summariseRemoval, requireRemovalApproval, recordScaleInState, noteLostRegions, noteStaleConfig, notePendingPodRestarts, noteBatches)
+		summariseRemoval, requireRemovalApproval, recordScaleInState, noteLostRegions, noteStaleConfig, notePendingPodRestarts, noteBatches,
+		noteSmallerBatches)
 }
 
 // planningPass is one part of planning: it reads the planState and adds steps, notes or refusals to the planBuilder.

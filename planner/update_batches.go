@@ -3,6 +3,7 @@ package planner
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,8 +43,8 @@ func nextBatch(ps *planState, b *planBuilder, queue []replica) []replica {
 	batch := ps.batchCandidates(b, queue)
 	size, why := ps.safeBatchSize(b.plan, b.members, replicaIDs(batch[:min(limit, len(batch))]), withoutLag(ps.Groups))
 	if why != "" {
-		addNoteOnce(b, fmt.Sprintf("in %s, at most %s at a time, because %s", ps.describeBatchPlace(b.members, first.id()),
-			texts.CountAs(max(1, size), "replica restarts", "replicas restart"), why))
+		reason := fmt.Sprintf("at most %s at a time, because %s", texts.CountAs(max(1, size), "replica restarts", "replicas restart"), why)
+		b.smallerBatches = append(b.smallerBatches, smallerBatch{ps.batchPlace(b.members, first.id()), reason})
 	}
 	return batch[:max(1, size)]
 }
@@ -166,11 +167,25 @@ func zonesOf(members regions.Membership) map[regions.ReplicaID]string {
 	return zones
 }
 
-func (ps *planState) describeBatchPlace(members regions.Membership, id regions.ReplicaID) string {
+// smallerBatch says why the batches in a cluster or an availability zone are smaller than they could be.
+type smallerBatch struct{ place, reason string }
+
+func (ps *planState) batchPlace(members regions.Membership, id regions.ReplicaID) string {
 	if ps.Profile.SingleGroup {
-		return "cluster " + id.Cluster
+		return id.Cluster
 	}
-	return "availability zone " + texts.SafeValue(zonesOf(members)[id])
+	return texts.SafeValue(zonesOf(members)[id])
+}
+
+// noteSmallerBatches gives each reason once.
+func noteSmallerBatches(_ *planState, b *planBuilder) {
+	places := map[string][]string{}
+	for _, s := range b.smallerBatches {
+		places[s.reason] = append(places[s.reason], s.place)
+	}
+	for _, reason := range slices.Sorted(maps.Keys(places)) {
+		b.addNote("in " + strings.Join(lists.SortedUnique(places[reason]), ", ") + ", " + reason)
+	}
 }
 
 // asBatch returns the update step of a batch's first replica, extended to all of them. It needs OnDelete unless they are the highest

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/profiles"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/rollout"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 
@@ -175,6 +176,7 @@ func TestUnknownPlacementShrinksEveryBatch(t *testing.T) {
 			if f.failCommands(next.loadProfile(f.t).Hooks.Groups.Hook); isPlanned {
 				c = f.prepareApply(next, "after")
 				assert.Equal(f.t, len(plannedBatchSizes(c.plan)), 18)
+				assert.Equal(f.t, strings.Count(fmt.Sprint(c.plan.Notes), evidence.Groups.Description()), 1, "one note names all zones")
 			}
 			assert.Equal(f.t, f.runAndCountDown(c), 1)
 		})

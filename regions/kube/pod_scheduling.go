@@ -30,6 +30,7 @@ const (
 // schedulingSnapshot holds the objects that determine where a pod can be scheduled.
 type schedulingSnapshot struct {
 	nodes        []corev1.Node
+	nodeByName   map[string]*corev1.Node
 	pods         []*corev1.Pod // in the deployment's namespace
 	pvNameByPVC  map[string]string
 	volumes      map[string]*corev1.PersistentVolume // only those that were needed
@@ -44,7 +45,10 @@ func (o stateObserver) addSchedulability(ctx context.Context, scope Scope, info 
 	if info.nodesResourceVersion == "" || len(state.Pods) == 0 {
 		return nil
 	}
-	g := schedulingSnapshot{nodes: info.nodes, pods: l.pods, pvNameByPVC: map[string]string{}}
+	g := schedulingSnapshot{nodes: info.nodes, nodeByName: map[string]*corev1.Node{}, pods: l.pods, pvNameByPVC: map[string]string{}}
+	for i := range g.nodes {
+		g.nodeByName[g.nodes[i].Name] = &g.nodes[i]
+	}
 	for _, pvc := range l.pvcs {
 		g.pvNameByPVC[pvc.Name] = pvc.Spec.VolumeName
 	}
@@ -121,17 +125,9 @@ func (g *schedulingSnapshot) podPVNames(pod *corev1.Pod) []string {
 	return out
 }
 
-func (g *schedulingSnapshot) findNode(name string) *corev1.Node {
-	i := slices.IndexFunc(g.nodes, func(n corev1.Node) bool { return n.Name == name })
-	if i < 0 {
-		return nil
-	}
-	return &g.nodes[i]
-}
-
 // fitsCurrentNode reports whether the pod could return to its node with the given spec.
 func (g *schedulingSnapshot) fitsCurrentNode(pod *corev1.Pod, spec *corev1.PodSpec) bool {
-	currentNode := g.findNode(pod.Spec.NodeName)
+	currentNode := g.nodeByName[pod.Spec.NodeName]
 	return spec == nil || currentNode != nil && g.filterReason(currentNode, pod, spec) == ""
 }
 
@@ -204,7 +200,7 @@ func (g *schedulingSnapshot) volumeFilterReason(node *corev1.Node, pod *corev1.P
 }
 
 func (g *schedulingSnapshot) podZone(pod *corev1.Pod) string {
-	if currentNode := g.findNode(pod.Spec.NodeName); currentNode != nil {
+	if currentNode := g.nodeByName[pod.Spec.NodeName]; currentNode != nil {
 		return currentNode.Labels[corev1.LabelTopologyZone]
 	}
 	return pod.Labels[corev1.LabelTopologyZone]
@@ -230,6 +226,6 @@ func (g *schedulingSnapshot) violatesAntiAffinity(node *corev1.Node, pod *corev1
 // sharesTopologyDomain reports whether the pod runs on a node that has the same value of the label as node.
 func (g *schedulingSnapshot) sharesTopologyDomain(pod *corev1.Pod, node *corev1.Node, label string) bool {
 	finished := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
-	currentNode := g.findNode(pod.Spec.NodeName)
+	currentNode := g.nodeByName[pod.Spec.NodeName]
 	return !finished && currentNode != nil && node.Labels[label] != "" && node.Labels[label] == currentNode.Labels[label]
 }

@@ -42,12 +42,12 @@ func newBenchRun(ctx context.Context, o benchOptions, dir string, progress io.Wr
 }
 
 // startSandbox starts the sandbox unless it is already running.
-func (b *benchRun) startSandbox(ctx context.Context) error {
+func (b *benchRun) startSandbox(ctx context.Context, flags ...string) error {
 	if b.kubeconfig != "" {
 		return nil
 	}
 	fmt.Fprintln(b.progress, "bench: starting three control planes")
-	args := []string{"up", "--name", b.sandboxName}
+	args := append([]string{"up", "--name", b.sandboxName}, flags...)
 	for _, c := range sandboxClusters {
 		args = append(args, "--cluster", c.name+"="+c.region)
 	}
@@ -68,6 +68,7 @@ func (b *benchRun) stopSandbox() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	_, err := b.runCommand(ctx, b.sandbox, "down", "--name", b.sandboxName)
+	b.kubeconfig = ""
 	return err
 }
 

@@ -63,6 +63,6 @@ func benchmarkNoOpApply(ctx context.Context, b *benchRun) ([]resultRow, error) {
 	return []resultRow{{
 		name: "no-op apply to 3 clusters", result: formatMilliseconds(ourTime),
 		baseline: "3 × `kubectl apply --server-side -k`: " + formatMilliseconds(baselineTime), ratio: formatRatio(ourTime,
-			baselineTime),
+			baselineTime), target: "≤ 0.1",
 	}}, nil
 }
