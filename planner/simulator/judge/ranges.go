@@ -54,7 +54,8 @@ func (d *Database) voters(g rangeGroup, home int, favoured []bool) []int {
 func (d *Database) allocate(voters, candidates []int, rule Rule, home int, favoured []bool) (chosen int, found bool) {
 	var best [4]int
 	for _, c := range candidates {
-		if slices.Contains(voters, c) {
+		cannotWin := found && best[1] == 0 && best[2] == 0 && !favoured[c] && d.members[c].region != home
+		if cannotWin || slices.Contains(voters, c) {
 			continue
 		}
 		m, sameRegion, sameZone := &d.members[c], 0, 0
