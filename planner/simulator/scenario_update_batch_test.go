@@ -165,6 +165,23 @@ func TestGroupWithTwoVotersInAZoneShrinksItsBatch(t *testing.T) {
 	}
 }
 
+// Five voters keep their quorum without two of them, but then tolerate no further failure.
+func TestGroupShrinksItsBatchToKeepTheGoal(t *testing.T) {
+	t.Parallel()
+	for goal, want := range map[regions.Failure][]int{
+		regions.FailureNone: {1, 2, 1, 2, 2, 2, 2},
+		regions.FailureNode: {1, 2, 1, 2, 1, 1, 2, 2},
+	} {
+		runSimulation(t, defaultOptions(), func(f *testSimulator) {
+			f.mustApply(streamingDatabase(streamingV1, goal), "install")
+			f.placeGroups(crowdedGroup + " north/bank-1 west/bank-0")
+			c := f.prepareApply(streamingDatabase(streamingV2, goal), "upgrade")
+			assert.DeepEqual(f.t, plannedBatchSizes(c.plan), want)
+			assert.Equal(f.t, f.runAndCountDown(c), 2)
+		})
+	}
+}
+
 func TestUnknownPlacementShrinksEveryBatch(t *testing.T) {
 	t.Parallel()
 	for _, isPlanned := range []bool{true, false} {
