@@ -31,7 +31,7 @@ func followManual(t *testing.T, pages []guides.Page) {
 	r.Run(t, guides.Page{Name: "first-deployment", Setup: "true", Irreversible: true, ExampleFiles: true, Replacements: []string{
 		"--profile postgres", "--profile postgres --storage-class " + sizedStorageClass,
 		// Before Kubernetes 1.35, the pods would be named after their availability zones.
-		"quorate preflight", "sed -i 's/zone: statefulSetPerZone/zone: none/' topology.yaml && quorate preflight",
+		"--registry registry.example.com", "--registry quorate.test && sed -i 's/zone: statefulSetPerZone/zone: none/' topology.yaml",
 	}})
 	r.Run(t, pages...)
 	for _, cluster := range d.clusters() {
