@@ -27,7 +27,7 @@ groups:
           description: >-
             {{ with printf "quorate_not_writable_info{quorate_deployment=%q}" $labels.quorate_deployment | query }}{{ with first . -}}
             Replica {{ .Labels.quorate_cluster }}/{{ .Labels.quorate_replica }} reports {{ .Labels.code }}.{{ end }}{{ end }}
-          runbook_url: https://git.example.com/quorate/docs/guides/postgres.md#troubleshooting
+          runbook_url: https://git.example.com/quorate/docs/runbooks/writes-fail.md#the-database-accepts-no-writes
 
       # A primary that hangs cannot report that it accepts no writes.
       - alert: QuorateWritableUnknown
@@ -38,7 +38,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The diagnosis of {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} fails, and writes may be failing too.
-          runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#the-survival-goal-is-not-met
+          runbook_url: https://git.example.com/quorate/docs/runbooks/writes-fail.md#a-replicas-diagnosis-fails
 
       - alert: QuorateSplitBrain
         expr: max by (quorate_deployment) (quorate_state_info{state="split-brain"}) == 1
@@ -57,7 +57,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Replicas of {{ $labels.quorate_deployment }} are running in a removed cluster, and may be serving as a second database.
-          runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#the-survival-goal-is-not-met
+          runbook_url: https://git.example.com/quorate/docs/runbooks/lost-region.md#clean-up-a-cluster-that-returns
 
       - alert: QuorateSurvivalGoalNotMet
         expr: |
@@ -67,7 +67,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Database {{ $labels.quorate_deployment }} does not meet its survival goal.
-          runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#the-survival-goal-is-not-met
+          runbook_url: https://git.example.com/quorate/docs/runbooks/survival-goal.md#the-survival-goal-is-not-met
 
       - alert: QuoratePlannedOutageTooLong
         expr: max by (quorate_deployment) (quorate_survival_check_info{reason=~"evacuated|drill"}) == 1
@@ -75,7 +75,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: An evacuation or a drill has kept {{ $labels.quorate_deployment }} below its survival goal for hours.
-          runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#the-survival-goal-is-not-met
+          runbook_url: https://git.example.com/quorate/docs/runbooks/survival-goal.md#a-planned-outage-lasts-too-long
 
       # Fires only if no monitor has a result, because one monitor may be cut off from the other regions.
       - alert: QuorateSurvivalGoalUnknown
@@ -86,7 +86,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: No monitor can determine whether {{ $labels.quorate_deployment }} meets its survival goal.
-          runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#the-survival-goal-is-not-met
+          runbook_url: https://git.example.com/quorate/docs/runbooks/survival-goal.md#the-survival-goal-is-not-met
 
       - alert: QuorateClusterUnreachable
         expr: |
@@ -119,7 +119,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Cluster {{ $labels.quorate_cluster }} lacks {{ $value }} ready replicas of {{ $labels.quorate_deployment }}.
-          runbook_url: https://git.example.com/quorate/docs/guides/troubleshooting.md#messages-from-quorate-status
+          runbook_url: https://git.example.com/quorate/docs/runbooks/survival-goal.md#replicas-are-not-ready
 
       # The other critical states of `quorate status`, such as a PVC that is being deleted.
       - alert: QuorateCriticalState
@@ -131,7 +131,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Deployment {{ $labels.quorate_deployment }} is in state {{ $labels.state }}.
-          runbook_url: https://git.example.com/quorate/docs/guides/troubleshooting.md#messages-from-quorate-status
+          runbook_url: https://git.example.com/quorate/docs/runbooks/survival-goal.md#the-state-is-critical
 
   - name: quorate-capacity-and-expiry
     rules:
@@ -142,7 +142,7 @@ groups:
         annotations:
           summary: >-
             A volume of {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} is {{ $value | humanizePercentage }} full.
-          runbook_url: https://git.example.com/quorate/docs/guides/storage.md#expand-pvcs
+          runbook_url: https://git.example.com/quorate/docs/runbooks/disk-and-backups.md#expand-the-volumes
 
       # Exhausted connections, a crash, transaction ID age and others. Failing archiving has its own alert.
       - alert: QuorateReplicaWarning
@@ -151,7 +151,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Replica {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} reports {{ $labels.code }}.
-          runbook_url: https://git.example.com/quorate/docs/guides/postgres.md#troubleshooting
+          runbook_url: https://git.example.com/quorate/docs/runbooks/writes-fail.md#a-replica-reports-a-warning
 
       # A failover takes less time.
       - alert: QuorateEndpointDown
@@ -160,7 +160,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Applications in {{ $labels.quorate_cluster }} cannot write through the endpoint.
-          runbook_url: https://git.example.com/quorate/docs/guides/postgres-endpoints.md#troubleshooting
+          runbook_url: https://git.example.com/quorate/docs/runbooks/endpoint-down.md#an-endpoint-is-down-or-degraded
 
       - alert: QuorateEndpointDegraded
         expr: max by (quorate_deployment, quorate_cluster) (quorate_endpoint_state{state=~"degraded|unknown"}) == 1
@@ -168,7 +168,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: A proxy in {{ $labels.quorate_cluster }} is missing, cannot be queried or has rejected its configuration.
-          runbook_url: https://git.example.com/quorate/docs/guides/postgres-endpoints.md#troubleshooting
+          runbook_url: https://git.example.com/quorate/docs/runbooks/endpoint-down.md#an-endpoint-is-down-or-degraded
 
       - alert: QuorateEvictionWebhookDown
         expr: max by (quorate_deployment, quorate_cluster) (quorate_eviction_webhook_state{state="down"}) == 1
@@ -176,7 +176,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Node drains in {{ $labels.quorate_cluster }} are not coordinated with the other clusters.
-          runbook_url: https://git.example.com/quorate/docs/guides/node-upgrades.md#troubleshooting
+          runbook_url: https://git.example.com/quorate/docs/runbooks/node-drains.md#the-webhook-is-down-or-degraded
 
       - alert: QuorateEvictionWebhookDegraded
         expr: max by (quorate_deployment, quorate_cluster) (quorate_eviction_webhook_state{state=~"degraded|unknown"}) == 1
@@ -184,14 +184,14 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The eviction webhook in {{ $labels.quorate_cluster }} needs attention; `quorate status` shows why.
-          runbook_url: https://git.example.com/quorate/docs/guides/node-upgrades.md#troubleshooting
+          runbook_url: https://git.example.com/quorate/docs/runbooks/node-drains.md#the-webhook-is-down-or-degraded
 
       - alert: QuorateEvictionNotAdmitted
         expr: time() - max by (quorate_deployment, quorate_cluster, quorate_replica) (quorate_eviction_unadmitted_timestamp_seconds) < 3600
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Replica {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} was evicted without the webhook's safety checks.
-          runbook_url: https://git.example.com/quorate/docs/guides/node-upgrades.md#failure-policy
+          runbook_url: https://git.example.com/quorate/docs/runbooks/node-drains.md#an-eviction-bypassed-the-webhook
 
       # EKS gives up after 15 minutes.
       - alert: QuorateDrainWaiting
@@ -199,7 +199,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: A node drain cannot evict {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }}, and may soon delete it anyway.
-          runbook_url: https://git.example.com/quorate/docs/guides/node-upgrades.md#when-a-drain-waits
+          runbook_url: https://git.example.com/quorate/docs/runbooks/node-drains.md#a-drain-is-waiting
 
       - alert: QuorateQuotaFilling
         expr: max by (quorate_deployment, quorate_cluster, quorate_replica) (quorate_quota_used_bytes / quorate_quota_limit_bytes) >= 0.8
@@ -218,7 +218,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: A certificate of {{ $labels.quorate_deployment }} in {{ $labels.quorate_cluster }} expires within 30 days.
-          runbook_url: https://git.example.com/quorate/docs/guides/certificates.md#renew-certificates
+          runbook_url: https://git.example.com/quorate/docs/runbooks/certificate-expiry.md#a-certificate-expires-soon
 
       - alert: QuorateCAExpiring
         expr: min by (quorate_deployment) (quorate_certificate_expiry_timestamp_seconds{limited_by="ca"}) - time() < 90 * 86400
@@ -226,7 +226,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The CA of {{ $labels.quorate_deployment }} expires within 90 days.
-          runbook_url: https://git.example.com/quorate/docs/guides/certificates.md#rotate-the-ca
+          runbook_url: https://git.example.com/quorate/docs/runbooks/certificate-expiry.md#the-ca-expires-soon
 
       # A token lasts between a day and 90 days, and is renewed after 40 % of that time. Fires if a token expires within six hours, or
       # within a week if it was not renewed for twelve hours.
@@ -275,7 +275,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Database {{ $labels.quorate_deployment }} has no backup from the last 26 hours.
-          runbook_url: https://git.example.com/quorate/docs/guides/backups.md#create-a-backup
+          runbook_url: https://git.example.com/quorate/docs/runbooks/disk-and-backups.md#the-latest-backup-is-too-old
 
       - alert: QuorateArchivingFails
         expr: max by (quorate_deployment) (quorate_archive_failing) == 1
@@ -283,7 +283,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Database {{ $labels.quorate_deployment }} cannot archive its log, which will fill its volume.
-          runbook_url: https://git.example.com/quorate/docs/guides/postgres-backups.md#when-archiving-fails
+          runbook_url: https://git.example.com/quorate/docs/runbooks/disk-and-backups.md#archiving-fails
 
       - alert: QuorateArchiveFillsVolume
         expr: max by (quorate_deployment) (quorate_archive_failing == 1 and quorate_archive_waiting_bytes > quorate_archive_free_bytes) == 1
@@ -291,7 +291,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The unarchived log of database {{ $labels.quorate_deployment }} has used half of the space that was free.
-          runbook_url: https://git.example.com/quorate/docs/guides/postgres-backups.md#when-archiving-fails
+          runbook_url: https://git.example.com/quorate/docs/runbooks/disk-and-backups.md#unarchived-wal-is-filling-the-volume
 
       - alert: QuorateArchiveGap
         expr: max by (quorate_deployment) (quorate_archive_gap) == 1
@@ -299,7 +299,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The latest commits of database {{ $labels.quorate_deployment }} cannot be restored until the next backup.
-          runbook_url: https://git.example.com/quorate/docs/guides/postgres-backups.md#when-archiving-fails
+          runbook_url: https://git.example.com/quorate/docs/runbooks/disk-and-backups.md#the-archive-has-a-gap
 
       - alert: QuorateNoStandby
         expr: max by (quorate_deployment) (quorate_single_copy) == 1
@@ -307,7 +307,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The recovered database {{ $labels.quorate_deployment }} has no standby.
-          runbook_url: https://git.example.com/quorate/docs/guides/postgres-recovery.md#add-regions
+          runbook_url: https://git.example.com/quorate/docs/runbooks/writes-fail.md#a-recovered-database-has-no-standby
 
       - alert: QuorateDrillOverdue
         expr: time() - max by (quorate_deployment) (quorate_last_drill_timestamp_seconds) > 90 * 86400
@@ -315,7 +315,7 @@ groups:
         labels: {severity: info, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Deployment {{ $labels.quorate_deployment }} has had no drill in the last 90 days.
-          runbook_url: https://git.example.com/quorate/docs/guides/drills.md#run-a-drill
+          runbook_url: https://git.example.com/quorate/docs/runbooks/drill-results.md#a-failure-drill-is-overdue
 
       - alert: QuorateDrillNotPassed
         expr: max by (quorate_deployment) (quorate_last_drill_passed) == 0
@@ -323,7 +323,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The latest drill of {{ $labels.quorate_deployment }} failed or was inconclusive.
-          runbook_url: https://git.example.com/quorate/docs/reference/drills.md#verdicts
+          runbook_url: https://git.example.com/quorate/docs/runbooks/drill-results.md#a-failure-drill-did-not-pass
 
       # Eight days suit a weekly restore drill.
       - alert: QuorateRestoreDrillOverdue
@@ -332,7 +332,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: No restore drill of {{ $labels.quorate_deployment }} has passed in the last eight days.
-          runbook_url: https://git.example.com/quorate/docs/guides/drills.md#test-a-restore
+          runbook_url: https://git.example.com/quorate/docs/runbooks/drill-results.md#a-restore-drill-is-overdue-or-did-not-pass
 
       - alert: QuorateRestoreDrillNotPassed
         expr: max by (quorate_deployment) (quorate_last_restore_drill_passed) == 0
@@ -340,7 +340,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The latest restore drill of {{ $labels.quorate_deployment }} failed or was inconclusive.
-          runbook_url: https://git.example.com/quorate/docs/reference/drills.md#restore-drills
+          runbook_url: https://git.example.com/quorate/docs/runbooks/drill-results.md#a-restore-drill-is-overdue-or-did-not-pass
 
       # Raise the threshold if a soak period or a decommission takes longer than an hour.
       - alert: QuorateRunStuck
@@ -377,7 +377,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Monitor {{ $labels.instance }} has no current data about {{ $labels.quorate_deployment }}.
-          runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#metrics-are-stale-or-missing
+          runbook_url: https://git.example.com/quorate/docs/runbooks/monitor-down.md#metrics-are-stale-or-missing
 
       # Also fires for a day after you remove the last monitor of a deployment.
       - alert: QuorateNotMonitored
@@ -391,7 +391,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No monitor has current data about {{ or $labels.quorate_deployment "any deployment" }}, so no other alert can fire.
-          runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#metrics-are-stale-or-missing
+          runbook_url: https://git.example.com/quorate/docs/runbooks/monitor-down.md#metrics-are-stale-or-missing
 
       - alert: QuorateDataUnavailable
         expr: max by (quorate_deployment, kind, quorate_cluster) (quorate_data_available) == 0
@@ -399,4 +399,4 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: No monitor of {{ $labels.quorate_deployment }} can read data of kind {{ $labels.kind }}.
-          runbook_url: https://git.example.com/quorate/docs/guides/monitoring.md#metrics-are-stale-or-missing
+          runbook_url: https://git.example.com/quorate/docs/runbooks/monitor-down.md#metrics-are-stale-or-missing
