@@ -1,4 +1,4 @@
-// Package guides embeds the guides, whose tables of codes `quorate explain` prints from.
+// Package guides embeds the guides, which `quorate explain` prints.
 package guides
 
 import (

@@ -1,4 +1,4 @@
-// Package reference embeds the reference pages that `quorate explain` prints from.
+// Package reference embeds the reference pages, which `quorate explain` prints.
 package reference
 
 import (
@@ -6,8 +6,7 @@ import (
 	"io/fs"
 )
 
-//go:embed refusals.md problems.md states.md safety-checks.md manifest-checks.md preflight.md exit-codes.md topology.md
-//go:embed notes.md drills.md profiles.md
+//go:embed *.md
 var pages embed.FS
 
 // Pages returns the Markdown files.

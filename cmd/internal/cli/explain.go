@@ -15,13 +15,15 @@ import (
 
 func explainCommand(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:   "explain CODE|FIELD",
-		Short: "Explain a code or a topology field",
+		Use:   "explain NAME",
+		Short: "Explain a code, a topology field or an alert, or print a runbook",
 		Long: "Print the reference entry for a topology field, or for the code of a refusal, validation problem, state, check, " +
-			"warning or obstacle. A number is an exit code.\n\nThe reference is built into quorate, so the command needs no " +
-			"topology file, cluster or network.",
-		Example: "  quorate explain breaks-promise\n  quorate explain spec.rollout.soak\n  quorate explain spec\n  quorate explain 17",
-		Args:    exactlyOneArg("one code or topology field"),
+			"warning or obstacle. A number is an exit code.\n\nFor an alert, print its runbook. NAME can also be a runbook, guide or " +
+			"reference page, such as runbooks/lost-node or docs/guides/gitops.md, with an optional #section.\n\nThe manual is built " +
+			"into quorate, so the command needs no topology file, cluster or network.",
+		Example: "  quorate explain breaks-promise\n  quorate explain spec.rollout.soak\n  quorate explain spec\n  quorate explain 17\n" +
+			"  quorate explain QuorateNodeLost\n  quorate explain guides/troubleshooting",
+		Args: exactlyOneArg("one code, topology field, alert or page"),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			all, _ := explain.Load() // the command itself reports an error
 			return all.Names(), cobra.ShellCompDirectiveNoFileComp
@@ -42,7 +44,7 @@ func printExplanation(a *app, query string) error {
 		if near := texts.ClosestName(strings.TrimPrefix(query, "spec."), names); near != "" {
 			hint = "did you mean `quorate explain " + near + "`?"
 		}
-		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%.80q is not a known code or topology field", query)), hint)
+		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%.80q is not a known code, topology field, alert or page", query)), hint)
 	case a.wantsJSON():
 		return view.WriteExplanationsJSON(a.out, found)
 	default:

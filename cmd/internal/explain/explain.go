@@ -1,9 +1,9 @@
-// Package explain looks up codes and topology fields in the tables of the manual.
+// Package explain looks up codes, topology fields, alerts and pages in the manual.
 package explain
 
 import (
 	"cmp"
-	"io/fs"
+	"errors"
 	"path"
 	"regexp"
 	"slices"
@@ -11,23 +11,27 @@ import (
 
 	"quorate.dev/quorate/docs/guides"
 	"quorate.dev/quorate/docs/reference"
+	"quorate.dev/quorate/docs/runbooks"
 	"quorate.dev/quorate/internal/lists"
 )
 
-const kindField = "field"
+const kindField, kindAlert = "field", "alert"
 
-// Entry is one row of a table.
+// Entry is one row of a table, or a page.
 type Entry struct {
-	// Name is a code, or the full path of a field.
+	// Name is a code, the full path of a field, an alert, or a page such as runbooks/lost-node.
 	Name string `json:"name"`
 	Kind string `json:"kind"`
 	// Details are the other columns, as plain text.
 	Details []Detail `json:"details"`
 	// Fields are the keys inside a field that is an object, or a list of objects.
 	Fields []string `json:"fields,omitempty"`
-	Source string   `json:"source"`
+	// Text is a page, or an alert's runbook, in Markdown without links. Find sets it.
+	Text   string `json:"text,omitempty"`
+	Source string `json:"source"`
 
-	section string // the path of the section that describes Fields
+	markdown string // the source of Text
+	section  string // the path of the section that describes Fields
 }
 
 // Detail is one cell and the header of its column.
@@ -41,7 +45,11 @@ type Entries []Entry
 
 // Load reads the embedded pages.
 func Load() (Entries, error) {
-	inReference, err := readTables(reference.Pages(), "docs/reference", []table{
+	references, referenceErr := readPages(reference.Pages(), "docs/reference", "reference")
+	guidePages, guideErr := readPages(guides.Pages(), "docs/guides", "guide")
+	runbookPages, runbookErr := readPages(runbooks.Pages(), "docs/runbooks", "runbook")
+	alerts, alertErr := readAlerts(runbookPages)
+	inReference := readTables(references, []table{
 		{"refusals.md", "Code", "refusal"},
 		{"problems.md", "Code", "validation problem"},
 		{"states.md", "Code", "state"},
@@ -57,35 +65,27 @@ func Load() (Entries, error) {
 		{"exit-codes.md", "Code", "exit code"},
 		{"topology.md", "Field", kindField},
 	})
-	if err != nil {
-		return nil, err
-	}
-	inGuides, err := readTables(guides.Pages(), "docs/guides", []table{
-		{"*.md", "Warning", "replica warning"},
-		{"*.md", "Obstacle", "import obstacle"},
-		{"*.md", "Code", "restore or recovery error"},
+	inGuides := readTables(slices.Concat(guidePages, runbookPages), []table{
+		{"", "Warning", "replica warning"},
+		{"", "Obstacle", "import obstacle"},
+		{"", "Code", "restore or recovery error"},
 	})
-	return append(inReference, inGuides...).withNestedFields(), err
+	return slices.Concat(append(inReference, inGuides...).withNestedFields(), alerts, runbookPages, guidePages, references),
+		errors.Join(referenceErr, guideErr, runbookErr, alertErr)
 }
 
-// table selects tables by a pattern for their page's name, and by the header of their first column.
-type table struct{ pages, header, kind string }
+// table selects tables by their page's file name, unless that is empty, and by the header of their first column.
+type table struct{ page, header, kind string }
 
-func readTables(pages fs.FS, directory string, tables []table) (all Entries, err error) {
+func readTables(pages Entries, tables []table) (all Entries) {
 	for _, t := range tables {
-		names, err := fs.Glob(pages, t.pages)
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range names {
-			text, err := fs.ReadFile(pages, name)
-			if err != nil {
-				return nil, err
+		for _, page := range pages {
+			if t.page == "" || t.page == path.Base(page.Source) {
+				all = append(all, t.parse(page.Source, page.markdown)...)
 			}
-			all = append(all, t.parse(path.Join(directory, name), string(text))...)
 		}
 	}
-	return all, nil
+	return all
 }
 
 var (
@@ -130,26 +130,12 @@ func splitRow(line string) []string {
 }
 
 func details(source string, header, cells []string) (out []Detail) {
-	plain := func(link string) string { return plainLink(path.Dir(source), link) }
 	for i := 1; i < min(len(header), len(cells)); i++ {
 		if cells[i] != "" {
-			out = append(out, Detail{header[i], linkPattern.ReplaceAllStringFunc(strings.ReplaceAll(cells[i], "**", ""), plain)})
+			out = append(out, Detail{header[i], plainLinks(source, strings.ReplaceAll(cells[i], "**", ""))})
 		}
 	}
 	return out
-}
-
-// plainLink keeps the target of a link to another page, as a path in the repository.
-func plainLink(directory, link string) string {
-	parts := linkPattern.FindStringSubmatch(link)
-	switch text, target := parts[1], parts[2]; {
-	case strings.HasPrefix(target, "#"):
-		return text
-	case strings.Contains(target, "://"):
-		return text + " (" + target + ")"
-	default:
-		return text + " (" + path.Join(directory, target) + ")"
-	}
 }
 
 // withNestedFields sets Entry.Fields. The page describes a type only once, so its fields are copied to the other paths that use it.
@@ -171,25 +157,36 @@ func (all Entries) withNestedFields() Entries {
 	return all
 }
 
-// Find returns the entries for a code or a field. It ignores case, hyphens, list indexes and the brackets in which messages print codes.
-// A field may omit "spec.", or any other start of its path if nothing else matches.
+// Find returns the entries for a code, a field, an alert or a page.
 func (all Entries) Find(query string) Entries {
+	found := all.findPage(query)
+	if found == nil {
+		found = all.findByName(query)
+	}
+	return lists.Map(found, Entry.withText)
+}
+
+// findByName ignores case, hyphens, list indexes and the brackets in which messages print codes.
+// A field may omit "spec.", or any other start of its path if nothing else matches. A runbook may omit "runbooks/".
+func (all Entries) findByName(query string) Entries {
 	normalise := func(name string) string {
 		return strings.ToLower(strings.ReplaceAll(strings.Trim(subscriptPattern.ReplaceAllString(name, ""), "[]. "), "-", ""))
 	}
 	query = normalise(query)
 	exact := lists.Filter(all, func(e Entry) bool {
-		return normalise(e.Name) == query || normalise(e.Name) == "spec."+query ||
+		return normalise(e.Name) == query || normalise(e.Name) == "spec."+query || normalise(e.Name) == "runbooks/"+query ||
 			slices.ContainsFunc(e.Details, func(d Detail) bool { return d.Label == "State" && normalise(d.Text) == query })
 	})
 	if len(exact) > 0 {
 		return exact
 	}
-	if found := lists.Filter(all, func(e Entry) bool { return strings.HasSuffix(normalise(e.Name), "."+query) }); len(found) > 0 {
+	if found := lists.Filter(all, func(e Entry) bool {
+		return strings.HasSuffix(normalise(e.Name), "."+query) || strings.HasSuffix(normalise(e.Name), "/"+query)
+	}); len(found) > 0 {
 		return found
 	}
 	if m := mapKeyPattern.FindStringSubmatch(query); m != nil {
-		return all.Find(m[1] + m[2])
+		return all.findByName(m[1] + m[2])
 	}
 	return lists.Filter(all, func(e Entry) bool {
 		start, isFamily := strings.CutSuffix(normalise(e.Name), "…")
@@ -200,7 +197,7 @@ func (all Entries) Find(query string) Entries {
 // mapKeyPattern matches the path of an entry in a map, whose key the user or the profile chooses.
 var mapKeyPattern = regexp.MustCompile(`^(?:spec\.)?(?:(parameters|archive\.repository)[.\[].+|(sidecars)\..+)$`)
 
-// Names returns all codes and fields, sorted.
+// Names returns the names of all entries, sorted.
 func (all Entries) Names() []string {
 	return lists.SortedUnique(lists.Map(all, func(e Entry) string { return e.Name }))
 }

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/condition"
+	"quorate.dev/quorate/docs/examples/monitoring"
 	"quorate.dev/quorate/docs/schema"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
@@ -43,6 +45,47 @@ func TestPathOfMapEntryFindsItsField(t *testing.T) {
 	}
 }
 
+func TestEveryAlertHasARunbookThatStartsWithAnInstruction(t *testing.T) {
+	t.Parallel()
+	all, err := Load()
+	assert.NilError(t, err)
+	alerts := regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(monitoring.Rules(), -1)
+	assert.Assert(t, len(alerts) > 0)
+	for _, alert := range alerts {
+		found := all.Find(alert[1])
+		assert.Check(t, strings.Contains(monitoring.Rules(), "runbook: quorate explain "+alert[1]+"\n"), alert[1])
+		assert.Check(t, len(found) == 1 && regexp.MustCompile(`^#+ .+\n\n\*\*`).MatchString(found[0].Text), alert[1])
+	}
+}
+
+// A user with only the binary can follow every link between the pages.
+func TestPagesLeadToEachOther(t *testing.T) {
+	t.Parallel()
+	all, err := Load()
+	assert.NilError(t, err)
+	count, command := 0, regexp.MustCompile("\\(`quorate explain ([^`]+/[^`]+)`\\)")
+	for _, page := range all {
+		for _, link := range command.FindAllStringSubmatch(page.withText().Text, -1) {
+			count++
+			assert.Check(t, len(all.findPage(link[1])) == 1, "%s: %s", page.Name, link[1])
+		}
+	}
+	assert.Assert(t, count > 0)
+	for _, query := range []string{"lost-node", "runbooks/lost-node", "docs/runbooks/lost-node.md"} {
+		assert.Check(t, slices.ContainsFunc(all.Find(query), func(e Entry) bool { return e.Kind == "runbook" && e.Text != "" }), query)
+	}
+	assert.Equal(t, len(all.Find("runbooks/lost-node#nothing")), 0)
+}
+
+func TestSectionEndsAtTheNextHeadingOfItsLevel(t *testing.T) {
+	t.Parallel()
+	const first = "## One, `two`\n\n```sh\n# comment\n```\n\n### Inside\n\n"
+	page := "# Title\n\n" + first + "## Next\n"
+	assert.Equal(t, section(page, "one-two"), first)
+	assert.Equal(t, section(page, "title"), page)
+	assert.Equal(t, section(page, "comment"), "")
+}
+
 func TestEveryCodeAndFieldHasAnEntry(t *testing.T) {
 	t.Parallel()
 	all, err := Load()
@@ -63,7 +106,7 @@ func TestEveryCodeAndFieldHasAnEntry(t *testing.T) {
 		}
 	}
 	for _, e := range all {
-		assert.Check(t, len(e.Details) > 0 && !slices.ContainsFunc(e.Details, func(d Detail) bool {
+		assert.Check(t, (len(e.Details) > 0 || e.markdown != "") && !slices.ContainsFunc(e.Details, func(d Detail) bool {
 			return strings.Contains(d.Text, "](")
 		}), e)
 	}

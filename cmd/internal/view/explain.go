@@ -22,10 +22,13 @@ func WriteExplanations(w io.Writer, style Style, entries explain.Entries) {
 			style.writeWrapped(w, "  Fields: "+strings.Join(e.Fields, ", "), 4)
 		}
 		fmt.Fprintln(w, "  Source: "+e.Source)
+		if e.Text != "" {
+			fmt.Fprintf(w, "\n%s\n", e.Text)
+		}
 	}
 }
 
 // WriteExplanationsJSON prints them as one document.
 func WriteExplanationsJSON(w io.Writer, entries explain.Entries) error {
-	return writeJSONDocument(w, map[string]any{"format_version": "1.0", "entries": entries})
+	return writeJSONDocument(w, map[string]any{"format_version": "1.1", "entries": entries})
 }

@@ -32,7 +32,7 @@ func (s *Status) describeDrains() string {
 func (s *Status) describeWebhookProblems() (out []string) {
 	for _, c := range s.Clusters {
 		if h := c.Drains; h != nil && h.Problem != "" {
-			out = append(out, fmt.Sprintf("the eviction webhook in %s is %s: %s; see docs/guides/node-upgrades.md#troubleshooting", c.Name,
+			out = append(out, fmt.Sprintf("the eviction webhook in %s is %s: %s; see `quorate explain QuorateEvictionWebhookDown`", c.Name,
 				h.State, texts.SafeLine(h.Problem)))
 		}
 	}
@@ -46,7 +46,7 @@ func (s *Status) describeWaitingDrains() (out []string) {
 		}
 		for _, e := range c.Drains.Unadmitted {
 			out = append(out, fmt.Sprintf("%s/%s was evicted at %s without the webhook's admission; see "+
-				"docs/guides/node-upgrades.md#failure-policy", c.Name, texts.SafeValue(e.Pod), e.Time.UTC().Format(time.RFC3339)))
+				"`quorate explain QuorateEvictionNotAdmitted`", c.Name, texts.SafeValue(e.Pod), e.Time.UTC().Format(time.RFC3339)))
 		}
 		for _, e := range c.Drains.Waiting {
 			out = append(out, fmt.Sprintf("a node drain has waited %s to evict %s/%s: %s", s.Time.Sub(e.Since).Round(time.Second), c.Name,

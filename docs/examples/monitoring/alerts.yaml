@@ -13,6 +13,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Database {{ $labels.quorate_deployment }} has no quorum.
+          runbook: quorate explain QuorateQuorumLost
           runbook_url: https://git.example.com/quorate/docs/runbooks/quorum-lost.md#quorum-is-lost
 
       # A recovered database without a standby has its own alert.
@@ -27,6 +28,7 @@ groups:
           description: >-
             {{ with printf "quorate_not_writable_info{quorate_deployment=%q}" $labels.quorate_deployment | query }}{{ with first . -}}
             Replica {{ .Labels.quorate_cluster }}/{{ .Labels.quorate_replica }} reports {{ .Labels.code }}.{{ end }}{{ end }}
+          runbook: quorate explain QuorateNotWritable
           runbook_url: https://git.example.com/quorate/docs/runbooks/writes-fail.md#the-database-accepts-no-writes
 
       # A primary that hangs cannot report that it accepts no writes.
@@ -38,6 +40,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The diagnosis of {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} fails, and writes may be failing too.
+          runbook: quorate explain QuorateWritableUnknown
           runbook_url: https://git.example.com/quorate/docs/runbooks/writes-fail.md#a-replicas-diagnosis-fails
 
       - alert: QuorateSplitBrain
@@ -46,6 +49,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Separate groups of replicas of {{ $labels.quorate_deployment }} each have a quorum.
+          runbook: quorate explain QuorateSplitBrain
           runbook_url: https://git.example.com/quorate/docs/runbooks/split-brain.md#split-brain
 
       # One monitor suffices, because the others may not reach the cluster that has returned.
@@ -57,6 +61,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Replicas of {{ $labels.quorate_deployment }} are running in a removed cluster, and may be serving as a second database.
+          runbook: quorate explain QuorateSplitBrainPossible
           runbook_url: https://git.example.com/quorate/docs/runbooks/lost-region.md#clean-up-a-cluster-that-returns
 
       - alert: QuorateSurvivalGoalNotMet
@@ -67,6 +72,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Database {{ $labels.quorate_deployment }} does not meet its survival goal.
+          runbook: quorate explain QuorateSurvivalGoalNotMet
           runbook_url: https://git.example.com/quorate/docs/runbooks/survival-goal.md#the-survival-goal-is-not-met
 
       - alert: QuoratePlannedOutageTooLong
@@ -75,6 +81,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: An evacuation or a drill has kept {{ $labels.quorate_deployment }} below its survival goal for hours.
+          runbook: quorate explain QuoratePlannedOutageTooLong
           runbook_url: https://git.example.com/quorate/docs/runbooks/survival-goal.md#a-planned-outage-lasts-too-long
 
       # Fires only if no monitor has a result, because one monitor may be cut off from the other regions.
@@ -86,6 +93,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: No monitor can determine whether {{ $labels.quorate_deployment }} meets its survival goal.
+          runbook: quorate explain QuorateSurvivalGoalUnknown
           runbook_url: https://git.example.com/quorate/docs/runbooks/survival-goal.md#the-survival-goal-is-not-met
 
       - alert: QuorateClusterUnreachable
@@ -96,6 +104,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: No monitor of {{ $labels.quorate_deployment }} can read cluster {{ $labels.quorate_cluster }}.
+          runbook: quorate explain QuorateClusterUnreachable
           runbook_url: https://git.example.com/quorate/docs/runbooks/region-down.md#a-region-is-down
 
       # A reboot takes less time.
@@ -107,6 +116,7 @@ groups:
           summary: >-
             Node {{ $labels.node_name }} of replica {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} has been down since
             {{ $value | humanizeTimestamp }}.
+          runbook: quorate explain QuorateNodeLost
           runbook_url: https://git.example.com/quorate/docs/runbooks/lost-node.md#a-node-is-lost
 
       # A run takes replicas down on purpose, unless it is waiting.
@@ -119,6 +129,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Cluster {{ $labels.quorate_cluster }} lacks {{ $value }} ready replicas of {{ $labels.quorate_deployment }}.
+          runbook: quorate explain QuorateReplicasNotReady
           runbook_url: https://git.example.com/quorate/docs/runbooks/survival-goal.md#replicas-are-not-ready
 
       # The other critical states of `quorate status`, such as a PVC that is being deleted.
@@ -131,6 +142,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Deployment {{ $labels.quorate_deployment }} is in state {{ $labels.state }}.
+          runbook: quorate explain QuorateCriticalState
           runbook_url: https://git.example.com/quorate/docs/runbooks/survival-goal.md#the-state-is-critical
 
   - name: quorate-capacity-and-expiry
@@ -142,6 +154,7 @@ groups:
         annotations:
           summary: >-
             A volume of {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} is {{ $value | humanizePercentage }} full.
+          runbook: quorate explain QuorateDiskFilling
           runbook_url: https://git.example.com/quorate/docs/runbooks/disk-and-backups.md#expand-the-volumes
 
       # Exhausted connections, a crash, transaction ID age and others. Failing archiving has its own alert.
@@ -151,6 +164,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Replica {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} reports {{ $labels.code }}.
+          runbook: quorate explain QuorateReplicaWarning
           runbook_url: https://git.example.com/quorate/docs/runbooks/writes-fail.md#a-replica-reports-a-warning
 
       # A failover takes less time.
@@ -160,6 +174,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Applications in {{ $labels.quorate_cluster }} cannot write through the endpoint.
+          runbook: quorate explain QuorateEndpointDown
           runbook_url: https://git.example.com/quorate/docs/runbooks/endpoint-down.md#an-endpoint-is-down-or-degraded
 
       - alert: QuorateEndpointDegraded
@@ -168,6 +183,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: A proxy in {{ $labels.quorate_cluster }} is missing, cannot be queried or has rejected its configuration.
+          runbook: quorate explain QuorateEndpointDegraded
           runbook_url: https://git.example.com/quorate/docs/runbooks/endpoint-down.md#an-endpoint-is-down-or-degraded
 
       - alert: QuorateEvictionWebhookDown
@@ -176,6 +192,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Node drains in {{ $labels.quorate_cluster }} are not coordinated with the other clusters.
+          runbook: quorate explain QuorateEvictionWebhookDown
           runbook_url: https://git.example.com/quorate/docs/runbooks/node-drains.md#the-webhook-is-down-or-degraded
 
       - alert: QuorateEvictionWebhookDegraded
@@ -184,6 +201,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The eviction webhook in {{ $labels.quorate_cluster }} needs attention; `quorate status` shows why.
+          runbook: quorate explain QuorateEvictionWebhookDegraded
           runbook_url: https://git.example.com/quorate/docs/runbooks/node-drains.md#the-webhook-is-down-or-degraded
 
       - alert: QuorateEvictionNotAdmitted
@@ -191,6 +209,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Replica {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} was evicted without the webhook's safety checks.
+          runbook: quorate explain QuorateEvictionNotAdmitted
           runbook_url: https://git.example.com/quorate/docs/runbooks/node-drains.md#an-eviction-bypassed-the-webhook
 
       # EKS gives up after 15 minutes.
@@ -199,6 +218,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: A node drain cannot evict {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }}, and may soon delete it anyway.
+          runbook: quorate explain QuorateDrainWaiting
           runbook_url: https://git.example.com/quorate/docs/runbooks/node-drains.md#a-drain-is-waiting
 
       - alert: QuorateQuotaFilling
@@ -208,6 +228,7 @@ groups:
         annotations:
           summary: >-
             Replica {{ $labels.quorate_cluster }}/{{ $labels.quorate_replica }} uses {{ $value | humanizePercentage }} of its quota.
+          runbook: quorate explain QuorateQuotaFilling
           runbook_url: https://git.example.com/quorate/docs/runbooks/etcd-nospace.md#etcd-reports-nospace
 
       - alert: QuorateCertificateExpiring
@@ -218,6 +239,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: A certificate of {{ $labels.quorate_deployment }} in {{ $labels.quorate_cluster }} expires within 30 days.
+          runbook: quorate explain QuorateCertificateExpiring
           runbook_url: https://git.example.com/quorate/docs/runbooks/certificate-expiry.md#a-certificate-expires-soon
 
       - alert: QuorateCAExpiring
@@ -226,6 +248,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The CA of {{ $labels.quorate_deployment }} expires within 90 days.
+          runbook: quorate explain QuorateCAExpiring
           runbook_url: https://git.example.com/quorate/docs/runbooks/certificate-expiry.md#the-ca-expires-soon
 
       # A token lasts between a day and 90 days, and is renewed after 40 % of that time. Fires if a token expires within six hours, or
@@ -241,6 +264,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The DNS server in {{ $labels.quorate_cluster }} is not renewing its token for {{ $labels.target_cluster }}.
+          runbook: quorate explain QuorateDNSCredentialExpiring
           runbook_url: https://git.example.com/quorate/docs/runbooks/stale-dns.md#issue-new-tokens
 
   - name: quorate-operations
@@ -251,6 +275,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The latest Job of schedule {{ $labels.schedule }} of {{ $labels.quorate_deployment }} has failed.
+          runbook: quorate explain QuorateScheduleFailing
           runbook_url: https://git.example.com/quorate/docs/runbooks/schedules.md#a-job-fails
 
       - alert: QuorateScheduleStopped
@@ -259,6 +284,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Schedule {{ $labels.schedule }} of {{ $labels.quorate_deployment }} does not run.
+          runbook: quorate explain QuorateScheduleStopped
           runbook_url: https://git.example.com/quorate/docs/runbooks/schedules.md#a-schedule-has-stopped
 
       - alert: QuorateScheduleTokensExpireSoon
@@ -267,6 +293,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The schedules in {{ $labels.quorate_cluster }} are not renewing their tokens for {{ $labels.target_cluster }}.
+          runbook: quorate explain QuorateScheduleTokensExpireSoon
           runbook_url: https://git.example.com/quorate/docs/runbooks/schedules.md#tokens-expire
 
       - alert: QuorateBackupTooOld
@@ -275,6 +302,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Database {{ $labels.quorate_deployment }} has no backup from the last 26 hours.
+          runbook: quorate explain QuorateBackupTooOld
           runbook_url: https://git.example.com/quorate/docs/runbooks/disk-and-backups.md#the-latest-backup-is-too-old
 
       - alert: QuorateArchivingFails
@@ -283,6 +311,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Database {{ $labels.quorate_deployment }} cannot archive its log, which will fill its volume.
+          runbook: quorate explain QuorateArchivingFails
           runbook_url: https://git.example.com/quorate/docs/runbooks/disk-and-backups.md#archiving-fails
 
       - alert: QuorateArchiveFillsVolume
@@ -291,6 +320,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The unarchived log of database {{ $labels.quorate_deployment }} has used half of the space that was free.
+          runbook: quorate explain QuorateArchiveFillsVolume
           runbook_url: https://git.example.com/quorate/docs/runbooks/disk-and-backups.md#unarchived-wal-is-filling-the-volume
 
       - alert: QuorateArchiveGap
@@ -299,6 +329,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The latest commits of database {{ $labels.quorate_deployment }} cannot be restored until the next backup.
+          runbook: quorate explain QuorateArchiveGap
           runbook_url: https://git.example.com/quorate/docs/runbooks/disk-and-backups.md#the-archive-has-a-gap
 
       - alert: QuorateNoStandby
@@ -307,6 +338,7 @@ groups:
         labels: {severity: critical, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The recovered database {{ $labels.quorate_deployment }} has no standby.
+          runbook: quorate explain QuorateNoStandby
           runbook_url: https://git.example.com/quorate/docs/runbooks/writes-fail.md#a-recovered-database-has-no-standby
 
       - alert: QuorateDrillOverdue
@@ -315,6 +347,7 @@ groups:
         labels: {severity: info, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Deployment {{ $labels.quorate_deployment }} has had no drill in the last 90 days.
+          runbook: quorate explain QuorateDrillOverdue
           runbook_url: https://git.example.com/quorate/docs/runbooks/drill-results.md#a-failure-drill-is-overdue
 
       - alert: QuorateDrillNotPassed
@@ -323,6 +356,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The latest drill of {{ $labels.quorate_deployment }} failed or was inconclusive.
+          runbook: quorate explain QuorateDrillNotPassed
           runbook_url: https://git.example.com/quorate/docs/runbooks/drill-results.md#a-failure-drill-did-not-pass
 
       # Eight days suit a weekly restore drill.
@@ -332,6 +366,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: No restore drill of {{ $labels.quorate_deployment }} has passed in the last eight days.
+          runbook: quorate explain QuorateRestoreDrillOverdue
           runbook_url: https://git.example.com/quorate/docs/runbooks/drill-results.md#a-restore-drill-is-overdue-or-did-not-pass
 
       - alert: QuorateRestoreDrillNotPassed
@@ -340,6 +375,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: The latest restore drill of {{ $labels.quorate_deployment }} failed or was inconclusive.
+          runbook: quorate explain QuorateRestoreDrillNotPassed
           runbook_url: https://git.example.com/quorate/docs/runbooks/drill-results.md#a-restore-drill-is-overdue-or-did-not-pass
 
       # Raise the threshold if a soak period or a decommission takes longer than an hour.
@@ -351,6 +387,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: A run of {{ $labels.quorate_deployment }} has recorded no progress for an hour.
+          runbook: quorate explain QuorateRunStuck
           runbook_url: https://git.example.com/quorate/docs/runbooks/interrupted-run.md#a-run-is-stuck-waiting
 
       - alert: QuorateRunWaiting
@@ -359,6 +396,7 @@ groups:
         labels: {severity: info, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: A run of {{ $labels.quorate_deployment }} is waiting for a user ({{ $labels.reason }}).
+          runbook: quorate explain QuorateRunWaiting
           runbook_url: https://git.example.com/quorate/docs/runbooks/interrupted-run.md#a-run-is-stuck-waiting
 
       - alert: QuorateRunUnfinished
@@ -367,6 +405,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: A run of {{ $labels.quorate_deployment }} ended early and left a change half done.
+          runbook: quorate explain QuorateRunUnfinished
           runbook_url: https://git.example.com/quorate/docs/runbooks/interrupted-run.md#a-run-was-interrupted-or-is-stuck
 
   - name: quorate-monitor
@@ -377,6 +416,7 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: Monitor {{ $labels.instance }} has no current data about {{ $labels.quorate_deployment }}.
+          runbook: quorate explain QuorateMonitorStale
           runbook_url: https://git.example.com/quorate/docs/runbooks/monitor-down.md#metrics-are-stale-or-missing
 
       # Also fires for a day after you remove the last monitor of a deployment.
@@ -391,6 +431,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No monitor has current data about {{ or $labels.quorate_deployment "any deployment" }}, so no other alert can fire.
+          runbook: quorate explain QuorateNotMonitored
           runbook_url: https://git.example.com/quorate/docs/runbooks/monitor-down.md#metrics-are-stale-or-missing
 
       - alert: QuorateDataUnavailable
@@ -399,4 +440,5 @@ groups:
         labels: {severity: warning, deployment: "{{ $labels.quorate_deployment }}"}
         annotations:
           summary: No monitor of {{ $labels.quorate_deployment }} can read data of kind {{ $labels.kind }}.
+          runbook: quorate explain QuorateDataUnavailable
           runbook_url: https://git.example.com/quorate/docs/runbooks/monitor-down.md#metrics-are-stale-or-missing

@@ -378,6 +378,7 @@ tests:
             exp_annotations:
               summary: Database other accepts no writes.
               description: Replica use1/db-0 reports volume-stalled.
+              runbook: quorate explain QuorateNotWritable
               runbook_url: https://git.example.com/quorate/docs/runbooks/writes-fail.md#the-database-accepts-no-writes
 
   - name: one endpoint is down, one is degraded, and one follows a failover
