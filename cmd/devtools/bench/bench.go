@@ -61,11 +61,11 @@ func (b *benchRun) startSandbox(ctx context.Context, flags ...string) error {
 }
 
 // stopSandbox stops the sandbox, even if the run was interrupted.
-func (b *benchRun) stopSandbox() error {
+func (b *benchRun) stopSandbox(ctx context.Context) error {
 	if b.kubeconfig == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
 	_, err := b.runCommand(ctx, b.sandbox, "down", "--name", b.sandboxName)
 	b.kubeconfig = ""

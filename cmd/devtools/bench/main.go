@@ -78,7 +78,7 @@ func run(o benchOptions, out, progress io.Writer) (err error) {
 		return err
 	}
 	defer func() {
-		if downErr := b.stopSandbox(); err == nil {
+		if downErr := b.stopSandbox(ctx); err == nil {
 			err = downErr
 		}
 	}()

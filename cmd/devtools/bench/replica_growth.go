@@ -12,7 +12,7 @@ import (
 
 // benchmarkReplicaGrowth measures the CPU time of each routine command with 3, 27 and 270 replicas in the sandbox's clusters.
 func benchmarkReplicaGrowth(ctx context.Context, b *benchRun) ([]resultRow, error) {
-	if err := b.stopSandbox(); err != nil {
+	if err := b.stopSandbox(ctx); err != nil {
 		return nil, err
 	}
 	if err := b.startSandbox(ctx, "--nodes-per-zone=30"); err != nil { // each replica needs its own node

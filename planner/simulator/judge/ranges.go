@@ -58,15 +58,8 @@ func (d *Database) allocate(voters, candidates []int, rule Rule, home int, favou
 		if cannotWin || slices.Contains(voters, c) {
 			continue
 		}
-		m, sameRegion, sameZone := &d.members[c], 0, 0
-		for _, v := range voters {
-			if d.members[v].region == m.region {
-				sameRegion++
-			}
-			if d.members[v].zone == m.zone && !d.config.IgnoresZones {
-				sameZone++
-			}
-		}
+		m := &d.members[c]
+		sameRegion, sameZone := d.countVotersNear(m, voters)
 		cost := [4]int{1, sameRegion, sameZone, 1}
 		if m.region == home && sameRegion < rule.InHomeRegion {
 			cost[0] = 0
@@ -79,6 +72,18 @@ func (d *Database) allocate(voters, candidates []int, rule Rule, home int, favou
 		}
 	}
 	return chosen, found
+}
+
+func (d *Database) countVotersNear(m *member, voters []int) (sameRegion, sameZone int) {
+	for _, v := range voters {
+		if d.members[v].region == m.region {
+			sameRegion++
+		}
+		if d.members[v].zone == m.zone && !d.config.IgnoresZones {
+			sameZone++
+		}
+	}
+	return sameRegion, sameZone
 }
 
 // mostExposedRange returns the voters of the group's range that has the fewest voters outside a set of members. Choosing greedily finds
