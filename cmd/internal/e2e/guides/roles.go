@@ -54,6 +54,9 @@ func (g identity) assumeRole(t *testing.T, c command, dir string) {
 	for _, mode := range c.modes() {
 		g.grantMode(t, mode, filepath.Join(dir, file))
 	}
+	if strings.HasPrefix(c.text, "quorate destroy") {
+		clear(g.grantedFor) // an administrator has to install the schedules' roles again
+	}
 }
 
 // grantMode applies the output of `quorate rbac` as an administrator, and does so again when the topology changes.
