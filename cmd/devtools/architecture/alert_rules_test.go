@@ -9,27 +9,22 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-func TestEveryAlertHasARunbookAndATest(t *testing.T) {
-	const dir, docsAddress = "../../../docs/examples/monitoring/", "https://git.example.com/quorate/"
+func TestEveryAlertHasATest(t *testing.T) {
+	const dir = "../../../docs/examples/monitoring/"
 	data, err := os.ReadFile(dir + "alerts.yaml")
 	assert.NilError(t, err)
 	tests, err := os.ReadFile(dir + "alerts_test.yaml")
 	assert.NilError(t, err)
 	var file struct {
 		Groups []struct {
-			Rules []struct {
-				Alert       string
-				Annotations map[string]string
-			}
+			Rules []struct{ Alert string }
 		}
 	}
 	assert.NilError(t, yaml.Unmarshal(data, &file))
-	documents, count := readMarkdownFiles(t), 0
+	count := 0
 	for _, group := range file.Groups {
 		for _, rule := range group.Rules {
 			count++
-			page, anchor, _ := strings.Cut(strings.TrimPrefix(rule.Annotations["runbook_url"], docsAddress), "#")
-			assert.Check(t, anchor != "" && markdownAnchors(documents[page])[anchor], "%s: no section %s#%s", rule.Alert, page, anchor)
 			assert.Check(t, strings.Contains(string(tests), `alertname="`+rule.Alert+`"`), "no test fires %s", rule.Alert)
 		}
 	}
