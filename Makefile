@@ -263,7 +263,7 @@ soak-versions: ## run full rollouts on older Kubernetes versions: KUBERNETES='v1
 	@$(call RUN_SHARDS,kubernetes)
 
 RELEASE_SHARDS ?= journey guides manual-routine manual-changes postgres-readme postgres-guide patroni-sample postgres-import \
-	postgres-regrow etcd-recover histories release
+	postgres-regrow etcd-recover nats histories release
 
 .PHONY: release-check
 release-check: ## run the shards that a release needs, for at most four hours; a re-run on the same commit resumes (Linux, root)

@@ -11,12 +11,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"gotest.tools/v3/assert"
 
 	"quorate.dev/quorate/cmd/internal/e2e/subprocess"
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner/drill"
+	"quorate.dev/quorate/regions"
 )
 
 // journey is one deployment, which gains every optional feature and then meets every routine operation and failure.
@@ -25,6 +27,7 @@ type journey struct {
 	tofu func(args string) subprocess.Result
 	// clients write until the end. The first has a certificate, and the second only the connection Secret of a declared role.
 	clients []*workloadClient
+	store   repository
 	changes string // the file to which a consumer of logical replication writes the second client's commits
 }
 
@@ -39,9 +42,11 @@ func TestPostgresJourney(t *testing.T) {
 	}{
 		{"an upgrade", j.upgrade},
 		{"three drains", func() { assert.Equal(t, j.drainAllClusters(), 1) }},
+		{"a cancelled commit", j.cancelCommit},
+		{"a lost node", j.loseNode},
 		{"a stalled primary", j.stallPrimary},
 		{"a region-loss drill", j.loseRegion},
-		{"a restore drill", j.restore},
+		{"the schedules", j.runSchedules},
 	} {
 		j.beginPhase(step.name)
 		step.run()
@@ -60,6 +65,7 @@ func TestPostgresJourney(t *testing.T) {
 	})
 	j.expectEmptyPlan()
 	j.tofu("plan -detailed-exitcode")
+	j.restoreIntoNewDeployment(stored)
 }
 
 func (j *journey) beginPhase(name string) {
@@ -76,15 +82,15 @@ func (j *journey) applyWithTerraform() {
 	j.tofu("plan -detailed-exitcode")
 }
 
-// installWithRelease uses the release's binary, Terraform module and DNS servers. It returns Terraform's directory.
+// installWithRelease uses the release's binary, Terraform module, DNS servers and defaults. It returns Terraform's directory.
 func (j *journey) installWithRelease() (dir string) {
-	released := j.asCommit(lastUnpackedRelease)
+	released := j.asCommit(lastReleaseWithStaticDefault)
 	j.sandbox.mustRunSandboxCLI(j.t, "load-image", "quorate.test/quorate:released", released.program)
 	j.loadImage("17.6", postgresRoot(j.t, "17.6"))
 	j.useEndpoints()
-	j.useRevision2()
 	j.writeTopology(func(s *topologySettings) {
 		s.Tag, s.QuorateTag, s.CPU, s.Storage, s.PodSecurity = "17.6", "released", "100m", "2Gi", "restricted"
+		s.Class, s.Parameters = sizedStorageClass, "max_wal_size: 102MB, min_wal_size: 48MB"
 	})
 	j.addDistances("1gbit")
 	j.tofu, dir = released.newTerraform(strconv.Quote(j.sandbox.kubeconfig), connectionOutputs)
@@ -100,7 +106,10 @@ func (j *journey) takeOver(dir string) {
 	j.beginPhase("this version takes over")
 	j.writeTerraformFiles(dir, strconv.Quote(j.sandbox.kubeconfig), connectionOutputs)
 	j.tofu("init")
+	assert.Assert(j.t, len(j.mustPlan().Defaults) > 0)
 	j.applyWithTerraform()
+	assert.Equal(j.t, len(j.mustPlan().Defaults), 0)
+	j.mustRunInPod("us1", "patronictl show-config | grep -x 'ttl: 20'")
 	j.waitForDiagnosis("no restart is pending", diagnosedStatus.isWellAndRestarted)
 	before := j.processes()
 	j.writeTopology(func(s *topologySettings) { s.QuorateTag = "" })
@@ -112,13 +121,26 @@ func (j *journey) takeOver(dir string) {
 	expectNoLostCommit(j.startClient("application"))
 }
 
+const (
+	journeyAccounts = "logicalReplication: enabled\n  databases: [{name: shop, owner: shop}]\n  roles: [{name: shop}]"
+	// runSchedules starts the Jobs, because none is due for two hours.
+	journeySchedules = `
+  monitor: {}
+  schedules:
+    renewal: {cron: "0 %d/6 * * *"}
+    backup: {cron: "10 %d * * *"}
+    drills: [{drill: restore, cron: "20 %[2]d * * *", query-database: shop, query: "select count(*) > 100 from commits"}]`
+)
+
 // enableOtherFeatures uses a single run.
 func (j *journey) enableOtherFeatures() {
 	j.beginPhase("the other features are enabled")
-	j.useRepository(j.startRepository(), "uploader")
+	j.store = j.startRepository()
+	j.useRepository(j.store, "uploader")
+	hour := time.Now().UTC().Add(3 * time.Hour).Hour()
 	j.writeTopology(func(s *topologySettings) {
 		s.Clusters[2].ExtraFields = "readReplicas: 1"
-		s.ExtraSpec += "\n  logicalReplication: enabled\n  databases: [{name: shop, owner: shop}]\n  roles: [{name: shop}]"
+		s.ExtraSpec += "\n  " + journeyAccounts + fmt.Sprintf(journeySchedules, hour%6, hour)
 	})
 	j.applyWithTerraform()
 
@@ -187,6 +209,44 @@ func (j *journey) upgrade() {
 	j.expectSetting("server_version_num", strings.TrimSpace(version))
 }
 
+// cancelScript fails if a cancelled commit returns while no standby can receive it.
+const cancelScript = `set -e; export PGUSER=postgres
+senders=$(psql -Atc "select pid from pg_stat_activity where backend_type = 'walsender'")
+trap 'kill -CONT $senders' EXIT
+kill -STOP $senders
+PGAPPNAME=cancelled psql -c 'create table cancelled as select 1' &
+cancel="select pg_cancel_backend(pid) from pg_stat_activity where application_name = 'cancelled' and wait_event = 'SyncRep'"
+until [ "$(psql -Atc "$cancel")" = t ]; do [ $SECONDS -lt 20 ]; sleep 0.1; done
+sleep 2
+kill -0 $!
+kill -CONT $senders
+wait $!`
+
+func (j *journey) cancelCommit() {
+	j.mustRunInPod(j.primaryCluster(), cancelScript)
+	for _, cluster := range j.clusters() {
+		eventually(j.t, cluster+" has the commit", func() string {
+			return failureOf(j.inPod(cluster, "psql -U postgres -c 'table cancelled'"))
+		})
+	}
+}
+
+// loseNode kills the primary's node, and follows the status. The clients run on the first nodes, so the primary must be on a second one.
+func (j *journey) loseNode() {
+	const cluster, node = "us1", "us1-n1"
+	if j.replicaPod(cluster).Spec.NodeName != node {
+		j.startDrain(cluster).finish()
+		j.waitUntilHealthy()
+	}
+	j.mustRunAndLog("switchover", cluster+"/"+j.firstPodName(), "--auto-approve")
+	j.sandbox.mustRunSandboxCLI(j.t, "kill", node)
+	lost := regions.LostNode{Name: node, State: regions.NodeUnreachable, Volume: regions.VolumeUnknown}
+	j.runPrintedCommands(j.waitForLostNode(cluster, lost), 1)
+	j.waitUntilHealthy()
+	j.startClusters(cluster)
+	j.mustKubectl(cluster, "taint", "node", node, "node.kubernetes.io/out-of-service-")
+}
+
 func (j *journey) stallPrimary() {
 	primary := j.primaryCluster()
 	thaw := j.freezeVolume(primary)
@@ -205,11 +265,22 @@ func (j *journey) loseRegion() {
 	assert.Equal(j.t, r.Drill.Verdict, drill.Passed)
 }
 
-// restore replays the archive across every timeline of the journey.
-func (j *journey) restore() {
-	counted := strings.Split(j.inShop("select count(*), max(n) from commits"), "|")
+// The restore drill replays the archive across every timeline of the journey, so it precedes the backup.
+func (j *journey) runSchedules() {
+	jobs, began := scheduled{j.etcdDeployment}, time.Now().Truncate(time.Second)
+	for _, name := range []string{"drill-restore", "backup", "renewal"} {
+		assert.Equal(j.t, jobs.runNow(j.primaryCluster(), name), "0", name)
+	}
+	jobs.waitForSuccess(began, "drill-restore", "backup")
+}
+
+func (j *journey) restoreIntoNewDeployment(rows []string) {
+	j.t.Log("== a restore into a new deployment")
 	j.archiveNow()
-	r := j.reportOf(0, "drill", "run", "restore", "--auto-approve", "--query-database", "shop", "--query",
-		fmt.Sprintf("select count(*) >= %s from commits where n <= %s", counted[0], counted[1])).Restore
-	assert.Assert(j.t, r.Verdict == drill.Passed && r.Restored.QueryResult == "true", "%+v", r)
+	restored := asPostgres(newEtcdDeploymentIn(j.t, j.sandbox, "restored"))
+	restored.writeTopology(func(s *topologySettings) { s.CPU, s.Storage, s.ExtraSpec = "100m", "2Gi", journeyAccounts })
+	restored.useRepository(j.store, "uploader")
+	restored.mustRunAndLog("backup", "restore", "--auto-approve")
+	restored.waitUntilHealthy()
+	assert.DeepEqual(j.t, lists.SortedUnique(strings.Fields(restored.inShop("select n from commits"))), lists.SortedUnique(rows))
 }
