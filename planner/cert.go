@@ -24,6 +24,7 @@ func ensureCertificates(ps *planState, b *planBuilder) {
 	_, present := certificates.GenerationRange(ps.clusterStates)
 	target := certificateGenerationAfterPlan(ps.Input)
 	refuseUnusableCA(ps, b)
+	resumeLostCARotation(ps, b, present)
 	issueDueCertificates(ps, b, present, target)
 	rotateCA(ps, b, target)
 	expiry := certificates.EarliestCAExpiry(ps.clusterStates)
@@ -107,10 +108,10 @@ func rotateCA(ps *planState, b *planBuilder, target int) {
 	for generation := max(lowest+1, highest); generation <= target; generation++ {
 		var steps []Step
 		for _, s := range ps.clusters {
-			if s.hasBuiltinCertificates() && s.state.Certificates.Generation >= generation || s.isUnavailable() {
-				continue
+			isDone := s.hasBuiltinCertificates() && s.state.Certificates.Generation >= generation
+			if step := caRotationStep(s, generation); !isDone && !s.isUnavailable() && b.plan.findStep(step.ID) == nil {
+				steps = append(steps, step)
 			}
-			steps = append(steps, caRotationStep(s, generation))
 		}
 		b.addParallel(steps)
 	}
@@ -147,6 +148,15 @@ func rotateLostCA(ps *planState, b *planBuilder, generation int) {
 	}
 	b.addParallel(withKeys)
 	b.addParallel(reissued)
+}
+
+// resumeLostCARotation keeps the order of rotateLostCA after an interruption. The steps that follow wait for every cluster to have the new
+// CA.
+func resumeLostCARotation(ps *planState, b *planBuilder, present int) {
+	behind := lists.Filter(ps.clusters, func(s *targetCluster) bool {
+		return present == ps.CA.Replaces && !s.isUnavailable() && s.hasBuiltinCertificates() && s.state.Certificates.Generation < present
+	})
+	b.addParallel(lists.Map(behind, func(s *targetCluster) Step { return caRotationStep(s, present) }))
 }
 
 // hasUnverifiedCertificates reports whether a run issued certificates but stopped before verifying that all replicas serve them.

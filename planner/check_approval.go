@@ -27,7 +27,9 @@ func (p *Plan) overwriteDrift(fresh *Plan) (out []Drift) {
 		}
 	}
 	return append(out, p.settingDrift(lists.Filter(p.settingsToCompare(fresh), func(c SettingChange) bool {
-		return p.findStep(c.Step) != nil
+		step := p.findStep(c.Step)
+		createsMissing := step != nil && step.ID == accountsStepID && step.Payload.Provisional && !isExistingAccount(c)
+		return step != nil && !createsMissing
 	}))...)
 }
 

@@ -92,6 +92,7 @@ func (s Step) needsApproval() bool {
 func (p *Plan) describeOtherSteps(fresh *Plan) (out []string) {
 	for _, s := range fresh.Steps {
 		switch was := p.findStep(s.ID); {
+		case was == nil && p.updatesInBatch(s): // the fresh plan has grouped the same updates differently
 		case was == nil && p.cannotRunWithout(s, fresh):
 			out = append(out, "it now also needs the step \""+s.Summary+"\"")
 		case was == nil || !s.needsApproval():

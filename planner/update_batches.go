@@ -104,6 +104,11 @@ func (p *Plan) batchOf(id regions.ReplicaID) []regions.ReplicaID {
 	return nil
 }
 
+// updatesInBatch reports whether one of the plan's batches includes all replicas that a step of another plan updates.
+func (p *Plan) updatesInBatch(s Step) bool {
+	return s.Kind == KindPartition && len(s.Disrupts) > 0 && len(lists.Difference(s.Disrupts, p.batchOf(s.Disrupts[0]))) == 0
+}
+
 // describeUnfitForBatch returns why a replica must restart alone, or "". Two pods that need another node may count on the same one.
 func (ps *planState) describeUnfitForBatch(id regions.ReplicaID) string {
 	state := ps.findCluster(id.Cluster).state

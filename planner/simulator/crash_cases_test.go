@@ -20,6 +20,8 @@ type commandCase struct {
 	afterRun func(*testSimulator)
 	// verify checks the final state. If nil, the deployment must have converged to the target.
 	verify func(*testSimulator)
+	// regroupsFrom is the old image tag of an update whose re-run may form other batches, because it starts with a canary again.
+	regroupsFrom string
 }
 
 func (k commandCase) prepareRun(f *testSimulator, id string) *preparedRun {

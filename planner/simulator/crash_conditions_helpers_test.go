@@ -19,6 +19,8 @@ type verifiedConditions struct {
 	durations           map[string]time.Duration
 	initialCertificates map[string]string // by cluster
 	initialPods         map[string]bool   // by podAndVolumeID
+	// beforeUpdates has the serving replicas at the start of every update but the first.
+	beforeUpdates []string
 }
 
 // recordConditions starts recording the conditions that runs verify.
@@ -66,6 +68,27 @@ func (s *verifiedConditions) missingConditions(baseline map[string]time.Duration
 	return out
 }
 
+// recordUpdate ignores a step that repairs a replica which is down. The caller must hold the mutex.
+func (s *verifiedConditions) recordUpdate(f *Simulator, step planner.Step) {
+	serving := s.describeServingReplicas(f)
+	isServing := func(id regions.ReplicaID) bool { return strings.Contains(serving, id.String()+" ") }
+	if step.Kind == planner.KindPartition && slices.ContainsFunc(step.Disrupts, isServing) && s.hasRecreatedPod(f) {
+		s.beforeUpdates = append(s.beforeUpdates, serving)
+	}
+}
+
+// withActualBatches replaces the conditions about a partly updated database by those about the states in which the updates began.
+func (s *verifiedConditions) withActualBatches(baseline map[string]time.Duration, oldTag string) map[string]time.Duration {
+	out := maps.Clone(baseline)
+	maps.DeleteFunc(out, func(condition string, _ time.Duration) bool {
+		return strings.Contains(condition, " anew") && strings.Contains(condition, " "+oldTag)
+	})
+	for _, serving := range s.beforeUpdates {
+		out["the database is well with "+serving], out["all stay ready with "+serving] = 0, time.Second
+	}
+	return out
+}
+
 // describeServingReplicas lists the serving replicas with their image tags, and marks pods created since recording started. The caller
 // must hold the mutex.
 func (s *verifiedConditions) describeServingReplicas(f *Simulator) string {
@@ -92,6 +115,9 @@ func (s *verifiedConditions) hasRecreatedPod(f *Simulator) bool {
 
 // recordCompletedCheck records a health check or soak that has finished. The caller must hold the mutex.
 func (f *testSimulator) recordCompletedCheck(steps map[string]planner.Step, e rollout.Event) {
+	if f.conditions != nil && e.Type == rollout.EventStepStart {
+		f.conditions.recordUpdate(f.Simulator, steps[e.Step])
+	}
 	if f.conditions == nil || e.Type != rollout.EventStepDone {
 		return
 	}

@@ -203,7 +203,11 @@ func (c *crashTest) runWithFault(t *testing.T, seed uint64, f func(string, int) 
 		}
 		sim.takeOverLeases = seed%3 != 0
 		c.resume(sim, c.commandCase)
-		if missing := seen.missingConditions(c.baseline); len(missing) > 0 {
+		required := c.baseline
+		if c.regroupsFrom != "" {
+			required = seen.withActualBatches(c.baseline, c.regroupsFrom)
+		}
+		if missing := seen.missingConditions(required); len(missing) > 0 {
 			t.Errorf("killed after %d writes, never verified that %s\n%s", killed.writes, strings.Join(missing, ";\n"+
 				"  or that "), sim.logTail())
 		}

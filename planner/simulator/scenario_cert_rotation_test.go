@@ -65,7 +65,7 @@ func TestRotateCAWithLostKey(t *testing.T) {
 		"etcd":        withBuiltinTLS(etcdTopology(etcdImageV1)),
 	}) {
 		for _, inProgress := range isRotating() {
-			for _, crashAt := range sampling.Subset(t, 1, []int{0, 1, 2, 3, 4, 5, 7, 9, 12, 16, 21, 28}) {
+			for _, crashAt := range sampling.Subset(t, 1, upTo(36)) {
 				t.Run(fmt.Sprint(name, " ", inProgress, " ", crashAt), func(t *testing.T) {
 					t.Parallel()
 					runSimulation(t, defaultOptions(), func(f *testSimulator) { f.rotateLostCAWithCrash(w, inProgress, crashAt) })

@@ -275,6 +275,7 @@ func (d *drainSimulator) runDrainHistory(seed uint64) {
 		time.Sleep(time.Duration(rng.IntN(2)*rng.IntN(150)) * time.Second)
 	}
 	all.Wait()
+	time.Sleep(drains.MaxTurn) // the last drain may still hold a lock that it has borrowed from a crashed run
 	d.mustApply(file, "last")
 	d.mustDrain(replicas[rng.IntN(len(replicas))], 30*time.Minute)
 }

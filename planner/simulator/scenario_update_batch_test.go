@@ -379,7 +379,7 @@ func batchCases() []commandCase {
 	zoned, etcd := zonedCockroach(imageV1).withReplicas(2, 2, 5), sevenMemberEtcd(etcdImageV1, regions.FailureNode)
 	install := func(w testTopology) func(*testSimulator) { return func(f *testSimulator) { f.mustApply(w, "install") } }
 	return []commandCase{
-		{name: "batch-of-a-zone", setup: install(zoned), target: zoned.withImage(imageV2)},
+		{name: "batch-of-a-zone", setup: install(zoned), target: zoned.withImage(imageV2), regroupsFrom: "v1"},
 		{name: "batch-of-a-group", setup: install(etcd), target: etcd.withImage(etcdImageV2)},
 		{name: "wave", setup: install(fiveNodeCockroach()), target: fiveNodeCockroach().withReplicas(4, 3, 3)},
 	}
