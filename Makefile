@@ -335,7 +335,7 @@ generate-check: ## fail if a generated file is stale
 	@.ci/unchanged $(MAKE) --no-print-directory generate
 
 .PHONY: docs
-docs: ## build the manual as a searchable site in bin/site, and check its links (needs micromamba or MkDocs)
+docs: build-quorate ## build the manual as a searchable site in bin/site, and check its links (needs micromamba or MkDocs)
 	@.ci/docs
 
 .PHONY: pictures

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/regions/lifecycle"
 )
 
-// This file plans the first backup of a generation, and the restore from an archive (decision 42).
+// This file plans the first backup of a generation, and the restore from an archive (docs/decisions/postgresql.md).
 
 const (
 	codeHasData  = "has-data"

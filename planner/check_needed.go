@@ -11,7 +11,7 @@ import (
 )
 
 // This file has the checks that no repair is exempt from: a step must not stop a replica that the database needs, or give up the last
-// copy of a write (decision 44).
+// copy of a write (docs/decisions/planning-and-rollouts.md).
 
 const hintAcceptOutage = "If you accept an outage, re-run the command with --expect-unavailable"
 

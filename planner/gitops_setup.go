@@ -20,7 +20,7 @@ const (
 
 const hintHandOverReplicas = "do not just exclude spec.replicas from the sync, because the count can then default to 1. Suspend " +
 	"reconciliation, and run `quorate apply` with unchanged replica counts. Remove the StatefulSet's annotation " + lastAppliedAnnotation +
-	". Only then exclude the field and resume (docs/guides/gitops.md, \"Hand over spec.replicas\")"
+	". Only then exclude the field and resume (see `quorate explain guides/gitops#hand-over-specreplicas`)"
 
 // warnAboutGitOpsSetup adds one note for each way in which a controller could delete or scale the database, with the affected objects.
 func warnAboutGitOpsSetup(ps *planState, b *planBuilder) {
@@ -48,7 +48,7 @@ func gitOpsSetupWarnings(ps *planState, s *targetCluster, o regions.ObjectState)
 	}
 	if annotation := missingDeletionProtection(o); annotation != "" {
 		out = append(out, fmt.Sprintf("not protected from deletion by %s, which can cost the replicas and their PVCs. Set the annotation "+
-			"`%s` (docs/guides/gitops.md, \"Configure the controller\")", o.AppliedBy, annotation))
+			"`%s` (see `quorate explain guides/gitops#configure-the-controller`)", o.AppliedBy, annotation))
 	}
 	sts := FindStatefulSet(s.state, o.Ref.Name)
 	if !isStatefulSet || sts == nil || o.AppliedBy == "" && !ps.ExpectsSync {
@@ -102,7 +102,7 @@ func replicaCountWarnings(sts *regions.StatefulSetState, o regions.ObjectState) 
 	}
 	if isAppliedByKustomization(o) && !hasFluxOption(o, "ssa", "Merge") {
 		out = append(out, "Flux resets spec.replicas to 1 if you change it with `kubectl patch`, `edit` or `apply`. Add the annotation `"+
-			fluxKeyPrefix+"ssa: Merge` (docs/guides/gitops.md, \"Configure the controller\")")
+			fluxKeyPrefix+"ssa: Merge` (see `quorate explain guides/gitops#configure-the-controller`)")
 	}
 	if hasSyncOption(o, "Replace=true") || hasFluxOption(o, "force", "enabled") {
 		out = append(out, "a sync can replace the StatefulSet, which resets its replica count and partition. Remove the sync option "+

@@ -17,7 +17,7 @@ import (
 const codeSyncCreatesStatefulSet = "sync-creates-statefulset"
 
 const hintSuspendGitOps = "suspend reconciliation in every cluster, run `quorate apply --gitops-suspended` without --wait-for-sync, " +
-	"commit the overlays, and then resume reconciliation (docs/guides/gitops.md, \"Changes that need suspended reconciliation\")"
+	"commit the overlays, and then resume reconciliation (see `quorate explain guides/gitops#changes-that-need-suspended-reconciliation`)"
 
 // refuseUnsyncableChanges refuses the changes that are unsafe if a GitOps controller applies them, and warns about its setup.
 func refuseUnsyncableChanges(ps *planState, b *planBuilder) {
@@ -30,7 +30,7 @@ func refuseUnsyncableChanges(ps *planState, b *planBuilder) {
 		b.addRefusal(Refusal{
 			Code: "sync-first-installation", Message: "the database is not installed yet, and Argo CD or Flux cannot bootstrap it",
 			Hint: "install it with `quorate apply`, without --wait-for-sync. Then commit the output of `quorate render`, and create the " +
-				"Argo CD Applications or Flux Kustomizations (docs/guides/gitops.md, \"Set up\")",
+				"Argo CD Applications or Flux Kustomizations (see `quorate explain guides/gitops#set-up`)",
 		})
 		return
 	}
@@ -157,7 +157,7 @@ func refuseRollbackOfSyncedFields(ps *planState, b *planBuilder, s *targetCluste
 			Message: fmt.Sprintf("%s: %s: cannot roll back %s, because %s would apply the current value again", s.name, o.Ref,
 				strings.Join(conflictFields(conflicts, manager), ", "), regions.GitOpsToolFromManager(manager)),
 			Hint: "if a failed rollout has updated replicas, first pin the partitions with `quorate release --undo`. Then " +
-				"revert the commit, and run `quorate apply --wait-for-sync` (docs/guides/gitops.md, \"Roll back\")",
+				"revert the commit, and run `quorate apply --wait-for-sync` (see `quorate explain guides/gitops#roll-back`)",
 		})
 	}
 	return len(managers) > 0

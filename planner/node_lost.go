@@ -7,7 +7,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-const checkLostNode, lostNodeRunbook = "lost-node", "docs/runbooks/lost-node.md"
+const checkLostNode, lostNodeRunbook = "lost-node", "`quorate explain runbooks/lost-node`"
 
 // LostNodeHint returns the next step for a replica on a lost node. Only the user can know that the node has stopped running the replica.
 func LostNodeHint(t *regions.Topology, id regions.ReplicaID, n *regions.LostNode) string {

@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A profile from a directory may be unreviewed, so its commands only run in clusters that record its digest (decision 37).
+// A profile from a directory may be unreviewed, so its commands only run in clusters that record its digest (docs/decisions/security.md).
 
 const codeProfileNotApproved = "profile-not-approved"
 

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/regions/replicas"
 )
 
-// No member's repair waits for a read replica (decision 47). An apply therefore removes read replicas first, updates the ready ones just
-// before the members, and leaves everything else about them to its end.
+// No member's repair waits for a read replica (docs/decisions/postgresql.md). An apply therefore removes read replicas first, updates the
+// ready ones just before the members, and leaves everything else about them to its end.
 
 // poolScope selects the pools that an operation sees.
 type poolScope int

@@ -148,7 +148,7 @@ func noteLocalClients(ps *planState, b *planBuilder, stopping []regions.ReplicaI
 	if len(clusters) > 0 && ps.Topology.Spec.Endpoints == nil { // proxies route to other clusters
 		b.addNote("applications in " + joinWithAnd(clusters) + " that connect through their own cluster's Service lose the database " +
 			"while the local replicas are unavailable. To fail over, they need the DNS names of other regions; see " +
-			"docs/guides/clients.md [local-clients]")
+			"`quorate explain guides/clients` [local-clients]")
 	}
 }
 

@@ -34,7 +34,7 @@ func (ps *planState) hasLockMajority(b *planBuilder) bool {
 // lostMajorityHint names `quorate recover` only together with its condition. This machine may be cut off with a minority of the regions,
 // and a recovery would then cause a split brain.
 func (ps *planState) lostMajorityHint() string {
-	const status = "Run `quorate status` to check whether the database has a quorum, and see docs/guides/disaster-recovery.md"
+	const status = "Run `quorate status` to check whether the database has a quorum, and see `quorate explain guides/disaster-recovery`"
 	lost := ps.unreachableRegions()
 	if len(lost) == 0 {
 		return status

@@ -12,7 +12,8 @@ import (
 	"quorate.dev/quorate/regions/replicas"
 )
 
-// RemovedClusterView is a cluster that is no longer in the topology file, and that the plan removes (decision 32).
+// RemovedClusterView is a cluster that is no longer in the topology file, and that the plan removes
+// (docs/decisions/membership-and-recovery.md).
 type RemovedClusterView struct {
 	Name   string `json:"name"`
 	Region string `json:"region"`

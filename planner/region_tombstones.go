@@ -12,7 +12,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// TombstonedCluster is a cluster that was removed without being cleaned up, with what is known about it now (decision 32).
+// TombstonedCluster is a cluster that was removed without being cleaned up, with what is known about it now
+// (docs/decisions/membership-and-recovery.md).
 type TombstonedCluster struct {
 	regions.Tombstone
 	// ListedAs is the name under which the topology file still lists the cluster, if it does.

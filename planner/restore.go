@@ -47,7 +47,7 @@ const (
 	OperationUndo    RecoveryOperation = "undo"    // return to the volumes from before the last restore or recovery
 )
 
-// Recovery describes a plan that restores or recovers the database (decision 36).
+// Recovery describes a plan that restores or recovers the database (docs/decisions/membership-and-recovery.md).
 type Recovery struct {
 	Operation RecoveryOperation `json:"operation"`
 	// ID identifies the restore in the state ConfigMaps (regions.RestoreRecord).

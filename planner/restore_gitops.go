@@ -11,7 +11,7 @@ import (
 
 // A restore or recovery applies overlays that are not in Git yet, and needs stopped replicas to stay stopped.
 
-const hintRecoveryUnderGitOps = " (docs/guides/disaster-recovery.md, \"Under Argo CD or Flux\")"
+const hintRecoveryUnderGitOps = " (see `quorate explain guides/disaster-recovery#under-argo-cd-or-flux`)"
 
 // conflictingGitOpsManagers returns the controllers' field managers whose values the overlays change. Suspending a controller does not
 // release its fields, so a recovery overwrites them; refuseReconciledRecovery requires the suspension.

@@ -13,7 +13,7 @@ import (
 )
 
 // This file has the parts of `quorate recover` that differ for a profile with an archive. The survivors bootstrap as in an installation,
-// and one of them initialises the database from a copy of its previous volume (decision 42).
+// and one of them initialises the database from a copy of its previous volume (docs/decisions/postgresql.md).
 
 const hintRestoreArchive = "restore the archive into a new deployment with `quorate backup restore`"
 

@@ -91,8 +91,8 @@ func refuseUnrestorable(ps *planState, b *planBuilder) {
 		b.addRefusal(Refusal{
 			Code:    codeCannotRestore,
 			Message: fmt.Sprintf("profile \"%s\" has no commands to restore or rebuild the database", ps.Profile.Name),
-			Hint: "restore or repair the database with its own tools (docs/guides/disaster-recovery.md). Then run `quorate recover` with " +
-				"--lost or --accept-database-id",
+			Hint: "restore or repair the database with its own tools (see `quorate explain guides/disaster-recovery`). Then run " +
+				"`quorate recover` with --lost or --accept-database-id",
 		})
 		return
 	case !ps.Topology.HasDynamicMembership():

@@ -59,8 +59,8 @@ func checkGitOps(ps *planState, b *planBuilder, p *pool, step Step) bool {
 	return true
 }
 
-const hintDetachGitOps = "follow \"Detach the controller\" in docs/guides/gitops.md, because simply deleting the Application or " +
-	"Kustomization can delete the PVCs"
+const hintDetachGitOps = "follow the steps of `quorate explain guides/gitops#detach-the-controller`, because simply deleting the " +
+	"Application or Kustomization can delete the PVCs"
 
 // checkGitOpsBeforeDeletion refuses or warns if a controller would recreate the StatefulSets that a command deletes permanently.
 func checkGitOpsBeforeDeletion(ps *planState, b *planBuilder, s *targetCluster, command string, refuses bool) {

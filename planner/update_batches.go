@@ -15,8 +15,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// A batch is several replicas of one StatefulSet that an update restarts together (decision 59). The planner forms the batches, and the
-// engine judges each again with StepCheck.BatchLimit, and splits it if it has become too large.
+// A batch is several replicas of one StatefulSet that an update restarts together (docs/decisions/planning-and-rollouts.md). The planner
+// forms the batches, and the engine judges each again with StepCheck.BatchLimit, and splits it if it has become too large.
 
 // IsBatch reports whether the step updates several replicas together.
 func (s Step) IsBatch() bool { return s.Traits().RestartsTogether }

@@ -12,7 +12,8 @@ import (
 	"quorate.dev/quorate/regions"
 )
 
-// This file restarts the members that run without a fix in the profile's scripts, because they load it only at startup (decision 45).
+// This file restarts the members that run without a fix in the profile's scripts, because they load it only at startup
+// (docs/decisions/planning-and-rollouts.md).
 
 // restartsForFixes is false for the other commands that build the plan of an apply.
 func (ps *planState) restartsForFixes() bool {

@@ -73,7 +73,8 @@ func (t *Topology) ReplicaIDRanges() ReplicaIDRanges {
 	return out
 }
 
-// RecordedReplicaIDs returns the IDs that a majority of the state ConfigMaps record (decision 28). New and emptied clusters have no vote.
+// RecordedReplicaIDs returns the IDs that a majority of the state ConfigMaps record (docs/decisions/lock-and-state.md). New and emptied
+// clusters have no vote.
 func RecordedReplicaIDs(states []ClusterState) ReplicaIDRanges {
 	voters := lists.Filter(states, func(s ClusterState) bool { return len(s.Stored.Clusters) > 0 })
 	counts := map[ReplicaIDRange][]int{} // by the range without its count

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// EffectiveLockQuorum is the lock quorum that applies, as far as the Leases show (decision 26). Anyone with write access to one namespace
-// can change its Lease, so a single Lease never makes the lock easier to acquire, and rarely makes it harder.
+// EffectiveLockQuorum is the lock quorum that applies, as far as the Leases show (docs/decisions/lock-and-state.md). Anyone with write
+// access to one namespace can change its Lease, so a single Lease never makes the lock easier to acquire, and rarely makes it harder.
 type EffectiveLockQuorum struct {
 	LockQuorum
 	// Second is a second lock quorum in which a majority is also needed, if any.

@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 )
 
-// Read replicas are a non-voting pool that the database does not depend on at all (decision 47). Unlike the pools of
+// Read replicas are a non-voting pool that the database does not depend on at all (docs/decisions/postgresql.md). Unlike the pools of
 // spec.nonVotingPools, they are not members, so no step for a member waits for them or queries them.
 
 // ReadPool returns the name of the read replicas' StatefulSet, even if the topology declares none. It is empty if the profile has no read

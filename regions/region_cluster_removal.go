@@ -13,7 +13,8 @@ import (
 	"quorate.dev/quorate/internal/texts"
 )
 
-// RemovedCluster is a cluster that was removed from the topology file, but that a majority of state ConfigMaps still list (decision 32).
+// RemovedCluster is a cluster that was removed from the topology file, but that a majority of state ConfigMaps still list
+// (docs/decisions/membership-and-recovery.md).
 type RemovedCluster struct {
 	// Cluster has the fields needed to reach the cluster and name its replicas. It has zero replicas, and IsBeingRemoved is set.
 	Cluster Cluster

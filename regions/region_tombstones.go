@@ -77,8 +77,9 @@ func (t Tombstones) Without(cluster string) Tombstones {
 	return lists.Filter(t, func(one Tombstone) bool { return one.Name != cluster })
 }
 
-// RecordedTombstones returns the tombstones that a majority of the state ConfigMaps list, sorted by name (decision 32). Tombstoned, fenced
-// and empty clusters have no vote, so the clusters that were lost cannot outvote the survivors when they return.
+// RecordedTombstones returns the tombstones that a majority of the state ConfigMaps list, sorted by name
+// (docs/decisions/membership-and-recovery.md). Tombstoned, fenced and empty clusters have no vote, so the clusters that were lost cannot
+// outvote the survivors when they return.
 //
 // If two groups of clusters have removed each other, neither decides, and the result has the tombstones of both.
 func RecordedTombstones(states []ClusterState) Tombstones {

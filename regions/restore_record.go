@@ -8,7 +8,8 @@ import (
 )
 
 // RestoreRecord is the latest replacement of a database's volumes by `quorate backup restore` or `quorate recover`, as one cluster
-// stores it (decision 36). It names only that cluster's volumes. It holds the intent; progress is observed on the PVCs.
+// stores it (docs/decisions/membership-and-recovery.md). It names only that cluster's volumes. It holds the intent; progress is observed on
+// the PVCs.
 type RestoreRecord struct {
 	// ID identifies the restore. It is part of the staging PVCs' names, and of the token from which the database derives its new ID.
 	ID string `json:"id"`

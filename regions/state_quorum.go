@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// StateQuorum is the set of clusters whose state ConfigMaps vote on the recorded state (decision 28). A value is accepted or rejected by
-// majority. Without a majority either way it is uncertain: nothing acts on it, and the user must repeat the command.
+// StateQuorum is the set of clusters whose state ConfigMaps vote on the recorded state (docs/decisions/lock-and-state.md). A value is
+// accepted or rejected by majority. Without a majority either way it is uncertain: nothing acts on it, and the user must repeat the
+// command.
 type StateQuorum struct{ clusters []string }
 
 // minRegionsForRegionVotes is the number of regions from which each region has one vote. With fewer, each cluster has one.

@@ -1,5 +1,5 @@
 # Follows the first-deployment guide in kind, with the official images and the Dockerfile. This workflow has not run yet, so nothing
-# depends on its result. Once it has passed, remove that warning here, in docs/guides/kind.md and wherever `demo-kind` is named.
+# depends on its result. Once it has passed, remove that warning here, in docs/guides/quickstart.md and wherever `demo-kind` is named.
 name: kind
 on:
   schedule:

@@ -18,7 +18,7 @@ func StartingPoint(name string) ([]byte, error) {
 		return nil, fmt.Errorf("cannot read built-in profile %q: %w", name, err)
 	}
 	header := "# A copy of quorate's built-in profile \"" + name + "\". Save it as DIRECTORY/" + FileName + ", then set\n" +
-		"# spec.profile to the directory and spec.base to your manifests. See docs/reference/profiles.md.\n#\n"
+		"# spec.profile to the directory and spec.base to your manifests. See `quorate explain reference/profiles`.\n#\n"
 	return append([]byte(header), compatibleDigestsPattern.ReplaceAll(data, nil)...), nil
 }
 

@@ -140,7 +140,7 @@ func (f *clusterInventory) addAdoptionNotes(needed podReferences) {
 			"annotations")); manager != "" {
 			add("StatefulSet %s is managed by %s, which may revert quorate's changes. Before you change anything with quorate, stop %s "+
 				"from managing the StatefulSet. Deleting its Application, Kustomization or HelmRelease can delete the database: "+
-				"follow docs/guides/gitops.md, \"Detach the controller\"", objectName(sts), manager, manager)
+				"follow the steps of `quorate explain guides/gitops#detach-the-controller`", objectName(sts), manager, manager)
 		}
 		if release := nestedString(sts, "metadata", "annotations", "meta.helm.sh/release-name"); release != "" {
 			add("StatefulSet %s belongs to Helm release %s: do not upgrade or uninstall this release after adoption", objectName(sts),

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/regions/load"
 )
 
-const nodeUpgradesGuide = "docs/guides/node-upgrades.md"
+const nodeUpgradesGuide = "`quorate explain guides/node-upgrades`"
 
 // CheckEvictions returns a note if the evictions that the built PodDisruptionBudgets allow at the same time can lose the quorum.
 func CheckEvictions(t *regions.Topology, built map[string][]map[string]any) regions.Problems {

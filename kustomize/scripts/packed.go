@@ -16,8 +16,8 @@ import (
 	"quorate.dev/quorate/internal/profiles"
 )
 
-// Scripts that are too large for client-side apply are packed (decision 52). Each keeps its key in the ConfigMap, with a stub that runs
-// its compressed copy, so a patch of that key replaces the script.
+// Scripts that are too large for client-side apply are packed (docs/decisions/postgresql.md). Each keeps its key in the ConfigMap, with a
+// stub that runs its compressed copy, so a patch of that key replaces the script.
 const (
 	// PackKey is the key with the compressed scripts. docs/reference/formats.md has its format.
 	PackKey = "_packed.txt"

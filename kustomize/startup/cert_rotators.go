@@ -18,7 +18,7 @@ const CertRotatorWarning = "can reissue certificates that the other clusters do 
 
 // RotatorNextSteps follows the command that deletes the CronJobs.
 const RotatorNextSteps = "After deleting the CronJobs, you must renew the node and client certificates yourself. Do not run " +
-	"`helm upgrade` on the release again. See docs/guides/adopting.md"
+	"`helm upgrade` on the release again. See `quorate explain guides/adopting`"
 
 // ActiveRotators returns the sorted names of the CronJobs that reissue the certificates of a StatefulSet and restart its pods, as the
 // profile describes them. A suspended CronJob counts only while one of its Jobs is still running.

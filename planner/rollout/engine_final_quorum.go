@@ -186,5 +186,5 @@ func (x *planExecution) finalQuorumHint(lost *NoQuorumError, restorable []string
 	case len(lost.Unreachable) > 0:
 		return "restore access to " + strings.Join(lost.Unreachable, ", ") + ", then check the quorum with `quorate status`"
 	}
-	return diagnose + ". See docs/runbooks/quorum-lost.md"
+	return diagnose + ". See `quorate explain runbooks/quorum-lost`"
 }

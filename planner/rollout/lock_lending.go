@@ -14,7 +14,7 @@ import (
 	"quorate.dev/quorate/regions/drains"
 )
 
-// LockLender lets a run lend its Leases to a node drain (decision 50).
+// LockLender lets a run lend its Leases to a node drain (docs/decisions/drains-and-schedules.md).
 type LockLender interface {
 	// Offer marks a Lease that holder has as free for one drain. Leases.Renew returns ErrLeaseLent until it is back.
 	Offer(ctx context.Context, cluster, holder string) error

@@ -11,7 +11,7 @@ import (
 )
 
 // declaresClustersLost reports whether the run needs the Lease of every remaining cluster, instead of a majority that may no longer
-// exist (decision 36).
+// exist (docs/decisions/membership-and-recovery.md).
 func (x *planExecution) declaresClustersLost() bool {
 	return x.plan.Recovery != nil && len(x.plan.Recovery.Lost) > 0
 }

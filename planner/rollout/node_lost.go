@@ -17,7 +17,7 @@ import (
 const lostNodeCheckInterval = time.Minute
 
 // hintIfNodeIsLost is for a pod that does not terminate, if the nodes cannot be read.
-const hintIfNodeIsLost = "if the pod's node is lost, follow docs/runbooks/lost-node.md, then re-run the command"
+const hintIfNodeIsLost = "if the pod's node is lost, follow the runbook (`quorate explain runbooks/lost-node`), then re-run the command"
 
 // lostNodeDetector ends a wait for a replica whose node is lost, so that the run releases the lock.
 type lostNodeDetector struct {

@@ -104,7 +104,7 @@ func (s deleteStatefulSetsStep) checkNotRecreated(seen clusterSnapshot) error {
 		if sts := planner.FindStatefulSet(seen.states[s.step.Cluster], ref.Name); sts != nil && sts.AppliedBy != "" {
 			return hintedError{
 				fmt.Errorf("%s has recreated StatefulSet %s/%s", sts.AppliedBy, s.step.Cluster, sts.Name),
-				"stop its reconciliation (docs/guides/gitops.md, \"Detach the controller\"), then re-run with --gitops-suspended",
+				"stop its reconciliation (see `quorate explain guides/gitops#detach-the-controller`), then re-run with --gitops-suspended",
 			}
 		}
 	}

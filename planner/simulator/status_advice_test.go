@@ -209,7 +209,7 @@ func (f *testSimulator) readStatus(w testTopology, read StatusReader) (state, se
 func (f *testSimulator) takeNextStep(installed, file testTopology, sentence string) testTopology {
 	f.t.Helper()
 	_, next, _ := strings.Cut(sentence, "Next: ")
-	next = cmp.Or(next, sentence)
+	next = strings.ReplaceAll(cmp.Or(next, sentence), "`quorate explain ", "`") // a runbook is not a step
 	if strings.Contains(next, "set `membership: dynamic`") {
 		file = withDynamicMembership(file)
 	}

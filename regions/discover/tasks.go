@@ -66,18 +66,18 @@ func (b *proposalBuilder) overlapTasks() []string {
 
 // routingTasks covers the platforms whose pods are not routable by default.
 func (b *proposalBuilder) routingTasks() []string {
-	const guide = "docs/guides/connect-clusters.md"
 	if len(b.clusters) < 2 {
 		return nil
 	}
 	var out []string
 	if names := b.clusterNamesWhere(ProposedCluster.isKind); names != "" {
-		out = append(out, "on the nodes of "+names+", add routes to the other clusters' pod CIDRs, which kind does not do ("+guide+"#kind)")
+		out = append(out, "on the nodes of "+names+", add routes to the other clusters' pod CIDRs, which kind does not do "+
+			"(see `quorate explain guides/connect-clusters#kind`)")
 	}
 	if names := b.clusterNamesWhere(ProposedCluster.isOpenShift); names != "" {
 		out = append(out, "unless you have connected the pod networks, set spec.network.mode to loadBalancer, with "+
-			"spec.network.loadBalancer.preset. By default, OpenShift's pods in "+names+" are not reachable from other clusters ("+
-			guide+"#openshift)")
+			"spec.network.loadBalancer.preset. By default, OpenShift's pods in "+names+" are not reachable from other clusters "+
+			"(see `quorate explain guides/connect-clusters#openshift`)")
 	}
 	return out
 }

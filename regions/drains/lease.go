@@ -1,5 +1,5 @@
 // Package drains has the rules by which node drains and runs share the deployment lock, and the state of the eviction webhook
-// (decision 50).
+// (docs/decisions/drains-and-schedules.md).
 package drains
 
 import (

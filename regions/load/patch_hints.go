@@ -133,9 +133,9 @@ func patchHint(t *regions.Topology, parent, key string) string {
 	} else if target, patch = jsonPatchFor(w, key); patch == "" {
 		return ""
 	}
-	return fmt.Sprintf("this field belongs to a Kubernetes manifest, not to the topology (see docs/guides/customizing.md#%s). To set it, "+
-		"add under %s: patches: [{target: {%s}, patch: %s}]", guide, patchOwner(parent), target,
-		strings.ReplaceAll(patch, containerPlaceholder, w.container))
+	return fmt.Sprintf("this field belongs to a Kubernetes manifest, not to the topology (see "+
+		"`quorate explain guides/customizing#%s`). To set it, add under %s: patches: [{target: {%s}, patch: %s}]",
+		guide, patchOwner(parent), target, strings.ReplaceAll(patch, containerPlaceholder, w.container))
 }
 
 // hintWithoutPatch returns the hint for a key for which the usual patch would not work, or "".

@@ -19,7 +19,7 @@ import (
 
 const (
 	profileHeaderHint = "a profile starts with apiVersion: " + profiles.APIVersion + " and kind: " + profiles.Kind
-	profileKeysHint   = "see docs/reference/profiles.md"
+	profileKeysHint   = "see `quorate explain reference/profiles`"
 )
 
 // parseProfile decodes and validates a user's profile.yaml. The profile is nil if it has errors. The problems are in file order.

@@ -139,7 +139,7 @@ func (c scheduleValidator) validateBackup(b *regions.BackupSchedule) {
 		c.errorf(path, codeNotForProfile, "remove the field, and use the database's own backup schedules",
 			"profile \"%s\" cannot take backups", c.t.Spec.Profile)
 	case b.Uploader == nil:
-		c.errorf(path, CodeInvalidSchedule, "add an uploader; docs/guides/schedules.md has an example",
+		c.errorf(path, CodeInvalidSchedule, "add an uploader; `quorate explain guides/schedules` has an example",
 			"a snapshot needs an uploader, because the Job's pod does not keep it")
 	}
 }

@@ -1,5 +1,5 @@
-// Package schedules derives the tasks that spec.schedules and spec.monitor declare, names their objects, and judges their health (decision
-// 58). Start with [Tasks].
+// Package schedules derives the tasks that spec.schedules and spec.monitor declare, names their objects, and judges their health
+// (docs/decisions/drains-and-schedules.md). Start with [Tasks].
 package schedules
 
 import (

@@ -105,6 +105,32 @@ func TestMarkdownLinksResolve(t *testing.T) {
 	}
 }
 
+// Messages name pages as `quorate explain guides/gitops#set-up`, and comments by their path.
+func TestSourceNamesExistingPages(t *testing.T) {
+	all, count := readMarkdownFiles(t), 0
+	reference := regexp.MustCompile(`(?:quorate explain |[ (]docs/)((?:guides|runbooks|reference|decisions)/[\w-]+)(?:\.md)?(?:#([\w-]+))?`)
+	err := fs.WalkDir(repoFS{}, ".", func(file string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && slices.Contains([]string{".git", "bin", "dist", "testdata"}, d.Name()):
+			return fs.SkipDir
+		case d.IsDir() || !slices.Contains([]string{".go", ".py", ".yaml", ".sh", ".tf"}, path.Ext(file)):
+			return nil
+		}
+		for _, match := range reference.FindAllStringSubmatch(mustReadRepoFile(t, file), -1) {
+			count++
+			if text, exists := all["docs/"+match[1]+".md"]; !exists || !markdownAnchors(text)[match[2]] {
+				t.Errorf("%s: the manual has no %s", file, match[0])
+			}
+		}
+		return nil
+	})
+	if err != nil || count == 0 {
+		t.Fatal(count, err)
+	}
+}
+
 func TestIndexesListAllPages(t *testing.T) {
 	all := readMarkdownFiles(t)
 	for file := range all {

@@ -9,7 +9,8 @@ from typing import Any
 from mkdocs.structure.files import File, Files
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-INDEX, RUNBOOKS = "docs/README.md", "docs/runbooks"
+INDEX, COMMANDS = "docs/README.md", "docs/reference/commands"
+COMMAND_PAGES = sorted((ROOT / "bin/commands").glob("*.md"))  # .ci/docs generates them
 IMAGES = (".png", ".svg")
 
 # It matches code too, so that links inside code are left alone.
@@ -26,18 +27,19 @@ def resolve(page: str, target: str) -> str:
 
 
 def on_config(config: Any) -> None:
-    """Each table of the index becomes a section."""
+    """Each table of the index becomes a section. The commands precede the last, which is for contributors."""
     sections: list[Any] = ["README.md", INDEX]
     for table in re.findall(r"(?m)^(?:\|.*\n)+", (ROOT / INDEX).read_text()):
         sections.append({table.split("|")[1].strip(): list(dict.fromkeys(linked_paths(INDEX, table)))})
-    runbooks = sorted(f"{RUNBOOKS}/{path.name}" for path in (ROOT / RUNBOOKS).glob("*.md"))
-    sections.insert(4, {"Runbooks": ["docs/guides/troubleshooting.md", *runbooks]})
+    sections.insert(-1, {"Commands": [f"{COMMANDS}/{path.name}" for path in COMMAND_PAGES]})
     config.nav = sections
 
 
 def on_files(files: Files, config: Any) -> Files:
     """Publishes what the README leads to. A linked source file or directory becomes a page, because a browser would download it."""
     site = Files(file for file in files if file.src_dir != config.docs_dir)
+    for source in COMMAND_PAGES:
+        site.append(File.generated(config, f"{COMMANDS}/{source.name}", abs_src_path=str(source)))
     pending, seen = ["README.md"], set()
     while pending:
         if (path := pending.pop()) in seen or not (ROOT / path).exists():  # MkDocs reports the broken link

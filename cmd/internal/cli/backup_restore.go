@@ -36,7 +36,7 @@ func backupRestoreCommand(a *app) *cobra.Command {
 			"With spec.archive, pass no FILE. The command then installs the deployment, which must have no data, from the repository: " +
 			"its latest state, or that at --time. It uses the latest undamaged backup that reaches that point. If it ends at a gap " +
 			"in the archive, the database is running, but the exit code is 1.\n\n" +
-			"After an interruption or crash, re-run the command to resume. See docs/guides/disaster-recovery.md.",
+			"After an interruption or crash, re-run the command to resume. See `quorate explain guides/disaster-recovery`.",
 		Example: "  quorate backup restore ledger.db --dry-run\n  quorate backup restore ledger.db\n\n" +
 			"  # Without a prompt, over the existing deployment \"ledger\"\n" +
 			"  quorate backup restore ledger.db --overwrite ledger --auto-approve\n\n  quorate backup restore --undo\n\n" +

@@ -29,8 +29,8 @@ func destroyCommand(a *app) *cobra.Command {
 			"same database.\n\nWith --delete-data NAME (the name of the deployment), destroy also deletes those objects, the retained " +
 			"PVCs listed by `quorate volumes`, and namespaces that quorate created and that contain nothing else. The data can then be " +
 			"recovered only from a backup.\n\ndestroy does not remove the stub domain from the cluster DNS (use `quorate dns stub " +
-			"--remove`), records on your own DNS server, or RBAC permissions that you granted. See docs/guides/uninstalling.md. After " +
-			"an interruption or crash, re-run the command to resume.",
+			"--remove`), records on your own DNS server, or RBAC permissions that you granted. See " +
+			"`quorate explain guides/uninstalling`. After an interruption or crash, re-run the command to resume.",
 		Example: "  quorate destroy\n  quorate destroy --delete-data bank --auto-approve",
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {

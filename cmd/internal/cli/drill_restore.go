@@ -150,5 +150,5 @@ func restoreVerdictError(r restoredrill.Result) error {
 		return nil
 	}
 	return failure.WithHint(drillFailedError{r.Verdict}, cmp.Or(archive.Hint(r.Problems[0].Code),
-		"look up "+r.Problems[0].Code+" in docs/reference/drills.md#restore-drills"))
+		"look up "+r.Problems[0].Code+" with `quorate explain reference/drills#restore-drills`"))
 }

@@ -51,7 +51,7 @@ func hintForErrorKind(err error) string {
 		return "to proceed, re-run the command and confirm at the prompt, or pass --auto-approve"
 	case hasErrorType[archive.GapError](err):
 		return "if the loss of the later commits is acceptable, use the restored database. Otherwise, return the missing WAL to the " +
-			"repository, uninstall the restored deployment with its data (docs/guides/uninstalling.md), and restore again"
+			"repository, uninstall the restored deployment with its data (see `quorate explain guides/uninstalling`), and restore again"
 	case hasErrorType[*kube.LeaseHeldError](err):
 		return "wait for the other run to finish, then re-run the command. `quorate status` shows who holds the lock. If the other run " +
 			"is paused, or is waiting for a maintenance window or an approval, you can safely interrupt it"

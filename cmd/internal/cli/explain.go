@@ -19,7 +19,7 @@ func explainCommand(a *app) *cobra.Command {
 		Short: "Explain a code, a topology field or an alert, or print a runbook",
 		Long: "Print the reference entry for a topology field, or for the code of a refusal, validation problem, state, check, " +
 			"warning or obstacle. A number is an exit code.\n\nFor an alert, print its runbook. NAME can also be a runbook, guide or " +
-			"reference page, such as runbooks/lost-node or docs/guides/gitops.md, with an optional #section.\n\nThe manual is built " +
+			"reference page, such as runbooks/lost-node or guides/gitops, with an optional #section.\n\nThe manual is built " +
 			"into quorate, so the command needs no topology file, cluster or network.",
 		Example: "  quorate explain breaks-promise\n  quorate explain spec.rollout.soak\n  quorate explain spec\n  quorate explain 17\n" +
 			"  quorate explain QuorateNodeLost\n  quorate explain guides/troubleshooting",

@@ -49,7 +49,7 @@ func jobCommand(a *app) *cobra.Command {
 		Use: "job -- TASK [ARGUMENTS]", SuggestFor: []string{"schedule", "cron"},
 		Short: "Run a schedule or the monitor inside a cluster",
 		Long: "Run one task of spec.schedules or spec.monitor.\n\nYou do not run this command yourself: it runs in every cluster, with " +
-			"the recorded topology and the pod's own tokens. See docs/guides/schedules.md.",
+			"the recorded topology and the pod's own tokens. See `quorate explain guides/schedules`.",
 		Example: "  quorate job --cluster use1 --namespace bank --deployment bank -- backup",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := c.requirePodFlags("spec.schedules"); err != nil || len(args) == 0 {

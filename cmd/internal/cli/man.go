@@ -17,9 +17,7 @@ import (
 	"quorate.dev/quorate/cmd/internal/failure"
 )
 
-//go:generate go run quorate.dev/quorate/cmd/quorate man --markdown ../../../docs/reference/commands
-
-// manCommand is used by packagers, and to generate docs/reference/commands.
+// manCommand is used by packagers, and by `make docs`.
 func manCommand() *cobra.Command {
 	var markdown bool
 	cmd := &cobra.Command{
@@ -29,7 +27,7 @@ func manCommand() *cobra.Command {
 		Long: "Generate a man page for every command in DIRECTORY, which is created if it does not exist.\n\n" +
 			"With --markdown, the command writes Markdown instead, and removes the pages of commands that no longer exist. The output " +
 			"is reproducible: the pages contain no date or version.",
-		Example: "  quorate man /usr/local/share/man/man1\n  quorate man --markdown docs/reference/commands",
+		Example: "  quorate man /usr/local/share/man/man1\n  quorate man --markdown commands",
 		Args:    validateDirectoryArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := writeReferencePages(cmd.Root(), args[0], markdown); err != nil {

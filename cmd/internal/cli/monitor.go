@@ -41,7 +41,7 @@ func monitorCommand(a *app) *cobra.Command {
 			"The clusters are read in the background, so a scrape never waits for them. Every refresh re-reads the topology file and the " +
 			"kubeconfig. If a refresh fails or is overdue, quorate_monitor_data_current is 0 and the deployment's metrics are " +
 			"withheld.\n\nPods can stay ready without a quorum, so the survival check is unknown if the database is not queried.\n\n" +
-			"The endpoint has no TLS or authentication. See docs/guides/monitoring.md.",
+			"The endpoint has no TLS or authentication. See `quorate explain guides/monitoring`.",
 		Example: "  quorate monitor\n  quorate monitor --listen :9742",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.serveMetrics(cmd.Context(), o) },

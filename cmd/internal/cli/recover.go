@@ -36,7 +36,8 @@ func recoverCommand(a *app) *cobra.Command {
 			"In a split brain, --keep chooses the side that continues. recover saves a snapshot of the other side, stops its replicas " +
 			"and retains its volumes. If that side is running and no snapshot can be taken, recover refuses unless you pass " +
 			"--skip-snapshot.\n\n" +
-			"No volume is deleted. After an interruption or crash, re-run the command to resume. See docs/guides/disaster-recovery.md.",
+			"No volume is deleted. After an interruption or crash, re-run the command to resume. See " +
+			"`quorate explain guides/disaster-recovery`.",
 		Example: "  quorate recover --lost us-east,ap-south --dry-run\n  quorate recover --lost us-east,ap-south\n\n" +
 			"  # End a split brain: name every cluster of the side that continues\n  quorate recover --keep eu1,us2,ap2\n\n" +
 			"  # After a manual restore\n  quorate recover --accept-database-id 14841639068965178418",
@@ -71,7 +72,7 @@ func recoverCommand(a *app) *cobra.Command {
 func (c *recoverCmd) recoverDatabase(ctx context.Context) (err error) {
 	if len(c.selection.Lost)+len(c.selection.Keep) == 0 && c.request.DatabaseID == "" {
 		return failure.WithHint(failure.InvalidInput(errors.New("`quorate recover` requires --lost, --keep or --accept-database-id")),
-			"run `quorate status`, which names the next command, or see docs/guides/disaster-recovery.md")
+			"run `quorate status`, which names the next command, or see `quorate explain guides/disaster-recovery`")
 	}
 	c.request.Operation, c.request.ChoosesSide = planner.OperationRecover, len(c.selection.Keep) > 0
 	c.request.RequireSnapshot = !c.skipSnapshot

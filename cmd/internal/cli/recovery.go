@@ -197,7 +197,7 @@ func (r *recoveryRun) reportResult(ctx context.Context) {
 	}
 	if recovery.Controller != "" && r.planOptions.GitOpsSuspended {
 		lines = append(lines, "Keep "+recovery.Controller+" suspended until it has fetched a commit with the output of `quorate render` "+
-			"for the resulting deployment. See \"Under Argo CD or Flux\" in docs/guides/disaster-recovery.md.")
+			"for the resulting deployment. See `quorate explain guides/disaster-recovery#under-argo-cd-or-flux`.")
 	}
 	if len(r.prepared.plan.RemovedClusters) > 0 {
 		lines = append(lines, next+" the lost clusters in "+r.prepared.clusters.File+", and run `quorate apply`.")

@@ -161,8 +161,8 @@ func (a *app) applyOnFailurePolicy(ctx context.Context, w *session.Clusters, pla
 // addRollbackHint suggests a rollback after a failed run, if one is possible.
 func (a *app) addRollbackHint(ctx context.Context, w *session.Clusters, runErr error) error {
 	if w.PartialInput.ExpectsSync {
-		return failure.WithHint(runErr, nextStepHint(runErr)+". To undo the change instead, revert the commit (docs/guides/gitops.md, "+
-			"\"Roll back\")")
+		return failure.WithHint(runErr, nextStepHint(runErr)+". To undo the change instead, revert the commit (see "+
+			"`quorate explain guides/gitops#roll-back`)")
 	}
 	observed, err := w.Observe(ctx, false)
 	if err != nil || a.session.SuggestRollback(ctx, w, observed) == nil {

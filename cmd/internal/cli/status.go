@@ -105,7 +105,8 @@ func newSurvivalCheckError(check safety.SurvivalCheck) error {
 	if check.Result == safety.GoalMet {
 		return nil
 	}
-	return failure.WithHint(survivalCheckError{check}, "look up the reason "+check.Reason+" in docs/reference/states.md#survival-check")
+	return failure.WithHint(survivalCheckError{check}, "look up the reason "+check.Reason+" with "+
+		"`quorate explain reference/states#survival-check`")
 }
 
 // collectStatus builds the status from the observations and database queries. mismatchErr reports clusters whose UID differs from the

@@ -33,7 +33,7 @@ func supportBundleCommand(a *app) *cobra.Command {
 		Long: "Write a tar.gz archive with the versions, topology, status and run history, and with the deployment's objects and Events " +
 			"from every reachable cluster. FILE must not exist. The default is quorate-DEPLOYMENT-TIME.tar.gz.\n\n" +
 			"The archive contains no kubeconfig, and no values of Secrets, environment variables or your ConfigMaps. It does contain " +
-			"user names, host names and IP addresses. See docs/guides/troubleshooting.md.\n\n" +
+			"user names, host names and IP addresses. See `quorate explain guides/troubleshooting`.\n\n" +
 			"The command is read-only, and needs the permissions printed by `quorate rbac --mode read-only`. If a cluster is " +
 			"unreachable, it still writes the archive, and exits with code 17.",
 		Example: "  quorate support-bundle\n  quorate support-bundle incident.tar.gz --logs",

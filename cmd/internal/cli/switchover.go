@@ -27,7 +27,7 @@ func switchoverCommand(a *app) *cobra.Command {
 			"in progress during the transfer may fail.\n\n" +
 			"If the profile supports it, a replica that has every acknowledged write can also take over from a leader that is down or " +
 			"cannot commit. Once the transfer has started in a pod, an interrupt does not stop it.\n\n" +
-			"To have rollouts return the leader to a region, set spec.preferredLeaderRegions. See docs/guides/leader.md.",
+			"To have rollouts return the leader to a region, set spec.preferredLeaderRegions. See `quorate explain guides/leader`.",
 		Example: "  quorate switchover us-east1\n  quorate switchover use1/db-1 --dry-run",
 		Args:    exactlyOneArg("one region or replica name"),
 		RunE: func(cmd *cobra.Command, args []string) error {

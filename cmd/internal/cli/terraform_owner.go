@@ -235,9 +235,9 @@ func (a terraformCmd) destroyOwned(ctx context.Context, o terraformDestroyOption
 func adviseModuleVariables(plan *planner.Plan) {
 	for i, refusal := range plan.Refusals {
 		if refusal.Code == "gitops-not-suspended" {
-			plan.Refusals[i].Hint = "follow \"Detach the controller\" in docs/guides/gitops.md, because simply deleting the " +
-				"Application or Kustomization can delete the PVCs. Then set gitops_suspended = true, run `terraform apply " +
-				"-target=module.NAME.terraform_data.deployment`, and re-run the destroy"
+			plan.Refusals[i].Hint = "follow the steps of `quorate explain guides/gitops#detach-the-controller`, because simply " +
+				"deleting the Application or Kustomization can delete the PVCs. Then set gitops_suspended = true, run " +
+				"`terraform apply -target=module.NAME.terraform_data.deployment`, and re-run the destroy"
 		}
 	}
 }

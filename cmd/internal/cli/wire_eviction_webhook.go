@@ -30,7 +30,7 @@ func evictionWebhookCommand(a *app) *cobra.Command {
 		Short: "Run the admission webhook that coordinates node drains",
 		Long: "Serve the admission webhook for evictions of replicas on port 10250, until interrupted.\n\n" +
 			"You do not run this command yourself: spec.evictionWebhook runs it in every cluster. It reads no topology file. See " +
-			"docs/guides/node-upgrades.md.",
+			"`quorate explain guides/node-upgrades`.",
 		Example: "  quorate eviction-webhook --cluster use1 --namespace bank --deployment bank",
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.serve(cmd.Context()) },

@@ -79,7 +79,9 @@ func TestCustomizingGuideExamplesPassDryRun(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	d.sandbox.kubectl(t, "", "--context", "use1", "create", "namespace", name)
+	for _, namespace := range []string{name, "quorate-" + name + "-jobs"} {
+		d.sandbox.kubectl(t, "", "--context", "use1", "create", "namespace", namespace)
+	}
 	accepted := 0
 	for _, block := range yamlBlock.FindAllStringSubmatch(string(guide), -1) {
 		if strings.Contains(block[1], "RequireDualStack") {

@@ -108,17 +108,14 @@ func (e Entry) withText() Entry {
 	return e
 }
 
-var (
-	embeddedPagePattern = regexp.MustCompile(`^docs/((?:guides|runbooks|reference)/[\w-]+)\.md(#.*)?$`)
-	commandPagePattern  = regexp.MustCompile(`^docs/reference/commands/([\w-]+)\.md`)
-)
+var embeddedPagePattern = regexp.MustCompile(`^docs/((?:guides|runbooks|reference)/[\w-]+)\.md(#.*)?$`)
 
 // plainLinks replaces each link to another page with the command that prints it, or else with its path in the repository.
 func plainLinks(source, markdown string) string {
 	return linkPattern.ReplaceAllStringFunc(markdown, func(link string) string {
 		parts := linkPattern.FindStringSubmatch(link)
 		text, target := parts[1], path.Join(path.Dir(source), parts[2])
-		page, command := embeddedPagePattern.FindStringSubmatch(target), commandPagePattern.FindStringSubmatch(target)
+		page := embeddedPagePattern.FindStringSubmatch(target)
 		switch {
 		case strings.HasPrefix(parts[2], "#"):
 			return text
@@ -126,8 +123,6 @@ func plainLinks(source, markdown string) string {
 			target = parts[2]
 		case page != nil:
 			target = "`quorate explain " + page[1] + page[2] + "`"
-		case command != nil:
-			target = "`" + strings.ReplaceAll(command[1], "_", " ") + " --help`"
 		}
 		return text + " (" + target + ")"
 	})

@@ -150,7 +150,7 @@ func describeHookFailure(t *regions.Topology, id regions.ReplicaID, program stri
 		return "a database command in pod " + id.String() + " failed with client certificate " + t.Spec.TLS.Files.Cert + ": " + last
 	case t.Secure():
 		return "authentication with the certificates in " + t.CertificatesDirectory() + " of pod " + id.String() + " failed: " + last +
-			". To add a client certificate to that directory, see docs/guides/adopting.md"
+			". To add a client certificate to that directory, see `quorate explain guides/adopting`"
 	}
 	return "a database command failed in pod " + id.String() + ": " + last + ". Inside the pod, " + program + " must be able to connect " +
 		"to 127.0.0.1 without authentication"

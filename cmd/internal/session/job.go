@@ -22,8 +22,8 @@ import (
 	"quorate.dev/quorate/regions/load"
 )
 
-// Job makes a session work in a pod of a schedule or the monitor (decision 58). The recorded topology then replaces the file, the live
-// StatefulSets replace the overlays, and the pod's tokens replace the kubeconfig.
+// Job makes a session work in a pod of a schedule or the monitor (docs/decisions/drains-and-schedules.md). The recorded topology then
+// replaces the file, the live StatefulSets replace the overlays, and the pod's tokens replace the kubeconfig.
 type Job struct {
 	// Task is the schedule or the monitor, and Name the Kubernetes Job, which is the same in all clusters.
 	Task, Name, Cluster string

@@ -27,7 +27,7 @@ func allFeaturesTopology(t *testing.T, profile string) string {
 	return string(data)
 }
 
-// The test fails at three quarters of the limit, which leaves time for a new design (decision 52).
+// The test fails at three quarters of the limit, which leaves time for a new design (docs/decisions/postgresql.md).
 func TestBuiltinOverlaysFitClientSideApply(t *testing.T) {
 	for _, profile := range profiles.All() {
 		parsed, err := ParseTopology([]byte(allFeaturesTopology(t, profile.Name)), filepath.Join(allFeaturesDir, profile.Name+".yaml"))

@@ -67,7 +67,7 @@ func CheckPlanRunnable(plan *planner.Plan) error {
 		err := failure.UnreachableClusters(fmt.Errorf("cannot proceed while a cluster is unreachable: %s", names))
 		next := "re-run the command when " + names + " can be reached"
 		if slices.Contains(codes, "no-majority") {
-			next += ". If the outage continues, run `quorate status`, and see docs/guides/disaster-recovery.md"
+			next += ". If the outage continues, run `quorate status`, and see `quorate explain guides/disaster-recovery`"
 			err = failure.WithHint(err, next)
 		}
 		return WithRestoreRegionsHint(err, plan.RestorableRegions(), next)

@@ -14,7 +14,7 @@ import (
 )
 
 // profileGuard keeps the commands of a directory profile from running in a cluster whose own state ConfigMap does not record the
-// profile's digest (decision 37). It is the [kube.ExecGuard] of all clients of a deployment, so no caller has to check.
+// profile's digest (docs/decisions/security.md). It is the [kube.ExecGuard] of all clients of a deployment, so no caller has to check.
 type profileGuard struct {
 	topology  *regions.Topology
 	readState func(ctx context.Context, cluster string) (regions.StateConfigMap, error)

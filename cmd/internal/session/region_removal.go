@@ -15,7 +15,7 @@ import (
 )
 
 // removedClusterSet holds the clusters that the state ConfigMaps list but the topology file does not. They remain part of the topology
-// until their removal finishes (decision 32).
+// until their removal finishes (docs/decisions/membership-and-recovery.md).
 type removedClusterSet struct {
 	// rediscover makes each observation recompute the set.
 	rediscover bool

@@ -21,7 +21,7 @@ import (
 // tombstoneTimeout is how long a command waits for a tombstoned cluster that it does not need. Most of them never return.
 const tombstoneTimeout = 1500 * time.Millisecond
 
-// tombstoneAccess holds what is needed to reach tombstoned clusters (decision 32).
+// tombstoneAccess holds what is needed to reach tombstoned clusters (docs/decisions/membership-and-recovery.md).
 type tombstoneAccess struct {
 	// keepListed leaves the tombstoned clusters that the topology file lists in the topology.
 	keepListed bool

@@ -64,7 +64,7 @@ type Status struct {
 	// Writable is omitted unless a replica reports whether the database accepts writes. NotWritableCause says why it does not.
 	Writable         *bool              `json:"writable,omitempty"`
 	NotWritableCause *diagnosis.Finding `json:"not_writable_cause,omitempty"`
-	// Warnings are the replicas' findings. Only a failed diagnosis can affect Check.
+	// Warnings are the replicas' findings. docs/reference/states.md lists those that affect Check.
 	Warnings []diagnosis.Finding `json:"warnings,omitempty"`
 	// Followers is omitted unless the leader reports which replicas acknowledge commits.
 	Followers []diagnosis.Follower `json:"followers,omitempty"`

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Follows docs/guides/first-deployment.md for PostgreSQL, in three connected kind clusters. Each command includes those above it, and can
-# be re-run. THIS HAS NOT RUN WITH KIND: its tests replace kind and Docker (docs/guides/kind.md).
+# be re-run. THIS HAS NOT RUN WITH KIND: its tests replace kind and Docker (docs/guides/quickstart.md).
 #
 #   demo.sh clusters   create and connect the clusters
 #   demo.sh prepare    steps 1 to 3: write the topology, load the images, and check the clusters

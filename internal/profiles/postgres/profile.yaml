@@ -316,7 +316,7 @@ upgrade:
           major=$(/usr/lib/postgresql/*/bin/postgres --version | sed 's/[^0-9]*\([0-9]*\).*/\1/')
           [ "${major:-0}" -ge 17 ] || fail "it needs exactly one PostgreSQL server in /usr/lib/postgresql, of version 17 or newer"
           [ "${1:-$major}" = "$major" ] ||
-            fail "it has PostgreSQL $major, but the data is from PostgreSQL $1. For a major upgrade, see docs/guides/postgres-major-upgrade.md"
+            fail "it has PostgreSQL $major, but the data is from PostgreSQL $1. For a major upgrade, run: quorate explain guides/postgres-major-upgrade"
           case $2 in *'"archive":{'*) pgbackrest version > /dev/null 2>&1 || fail "it has no pgBackRest, which spec.archive needs" ;; esac
           ! {bootstrap} || [ -e "/usr/lib/postgresql/$major/lib/quorate_commit.so" ] ||
             fail "it lacks the module quorate_commit, so a cancelled commit could be lost. Build one under a new tag: docker build --push --tag IMAGE docs/examples/postgres"

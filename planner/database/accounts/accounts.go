@@ -1,5 +1,5 @@
-// Package accounts reconciles spec.databases and spec.roles, and the roles' connection Secrets (decision 54). Start with [Observe] and
-// [Observation.Decide]. The package is pure: it acts through a [Store].
+// Package accounts reconciles spec.databases and spec.roles, and the roles' connection Secrets (docs/decisions/security.md). Start with
+// [Observe] and [Observation.Decide]. The package is pure: it acts through a [Store].
 package accounts
 
 import (

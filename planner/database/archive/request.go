@@ -1,5 +1,6 @@
 // Package archive is the protocol between quorate and a profile's archive command, which backs up to and restores from a repository that
-// quorate never contacts (decision 42). request.go has what the command receives, and report.go what it prints. The package is pure.
+// quorate never contacts (docs/decisions/postgresql.md). request.go has what the command receives, and report.go what it prints. The
+// package is pure.
 package archive
 
 import (

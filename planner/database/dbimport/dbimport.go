@@ -1,5 +1,5 @@
-// Package dbimport is the protocol of a profile's import.run, which copies a database from a running server (decision 49). The command
-// runs in the leader, and reads the source's Secret from standard input, as one line of JSON. The package is pure.
+// Package dbimport is the protocol of a profile's import.run, which copies a database from a running server (docs/decisions/postgresql.md).
+// The command runs in the leader, and reads the source's Secret from standard input, as one line of JSON. The package is pure.
 package dbimport
 
 import (

@@ -12,8 +12,8 @@ import (
 
 // This file has the messages that the status, plans and runs share.
 
-// Guide is the page that messages refer to.
-const Guide = "docs/guides/disaster-recovery.md"
+// Guide is the command that prints the page which leads to the recovery runbooks.
+const Guide = "`quorate explain guides/disaster-recovery`"
 
 // DescribeSplitBrain names the clusters of each group.
 func (a Assessment) DescribeSplitBrain() string {

@@ -1,5 +1,5 @@
 // Package ownership decides whether a Terraform state may change a deployment. Each cluster records the owner's ID in its state
-// ConfigMap, and a majority decides (decision 28). Commands that make no claim are not restricted.
+// ConfigMap, and a majority decides (docs/decisions/lock-and-state.md). Commands that make no claim are not restricted.
 package ownership
 
 import (
@@ -133,7 +133,7 @@ func (claim Claim) Check(c Clusters) *planner.Refusal {
 	if owner := c.Owner(); owner != "" {
 		return &planner.Refusal{
 			Code: CodeWrongOwner, Message: fmt.Sprintf("deployment %s belongs to another Terraform state (owner ID %s)", name, owner),
-			Hint: verify + `To transfer a deployment between states, see "Ownership" in docs/guides/terraform.md`,
+			Hint: verify + "To transfer a deployment between states, see `quorate explain guides/terraform#ownership`",
 		}
 	}
 	if c.hasMajorityFor("") {

@@ -64,6 +64,7 @@ func (d *etcdDeployment) expectLostNodeRefusals(cluster string) {
 func (d *etcdDeployment) runPrintedCommands(sentence string, n int) {
 	d.t.Helper()
 	commands := regexp.MustCompile("`(kubectl|quorate) ([^`]+)`").FindAllStringSubmatch(sentence, -1)
+	commands = slices.DeleteFunc(commands, func(command []string) bool { return strings.HasPrefix(command[2], "explain ") })
 	assert.Equal(d.t, len(commands), 2, sentence)
 	for _, command := range commands[:n] {
 		if words := strings.Fields(command[2]); command[1] == "kubectl" {

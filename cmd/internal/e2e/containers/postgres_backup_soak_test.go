@@ -53,6 +53,11 @@ func (d *postgresDeployment) useRepository(r repository, user string) {
 		s.Archive = fmt.Sprintf("{secret: archive, retentionDays: 7, repository: {type: s3, path: /shop, s3-bucket: backups, "+
 			"s3-region: us-east-1, s3-uri-style: path, s3-endpoint: '%s:8443'}}", r.address)
 	})
+	d.createRepositorySecret(r, user)
+}
+
+func (d *postgresDeployment) createRepositorySecret(r repository, user string) {
+	d.t.Helper()
 	d.restrictNamespaces()
 	for _, cluster := range d.clusters() {
 		secret := d.mustKubectl(cluster, "create", "secret", "generic", "archive", "--dry-run=client", "--output=yaml",

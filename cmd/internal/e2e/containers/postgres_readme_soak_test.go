@@ -89,7 +89,10 @@ func startManualClusters(t *testing.T, registry, quorateTag string, nodes int) *
 
 // writeReadmeTopology replaces its placeholders.
 func (d *postgresDeployment) writeReadmeTopology() {
+	store := d.startRepository()
+	d.createRepositorySecret(store, "uploader")
 	topology := strings.NewReplacer("registry.example.com/etcd", "quorate.test/etcd", "fast-ssd", sizedStorageClass,
+		"s3.example.com", "'"+store.address+":8443', s3-uri-style: path",
 		"registry.example.com/coredns", "quorate.test/coredns").Replace(firstYAMLBlock(mustReadFile(d.t, readme)))
 	for i, cluster := range d.clusters() {
 		topology = strings.Replace(topology, fmt.Sprintf("[10.%d.0.0/16], dnsServers: [10.96.0.53]", i+1),

@@ -1,4 +1,4 @@
-"""Reconciles spec.databases and spec.roles. The package internal/accounts has the protocol. Nothing is ever dropped or revoked."""
+"""Reconciles spec.databases and spec.roles. The package planner/database/accounts has the protocol. Nothing is ever dropped or revoked."""
 from __future__ import annotations
 
 import contextlib

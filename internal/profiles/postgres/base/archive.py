@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from recovery_point import Lag
     from repository import Backup
 
-    # The protocol with quorate. The package internal/archive has the Go types Request, Range and Report.
+    # The protocol with quorate. The package planner/database/archive has the Go types Request, Range and Report.
 
     class Request(TypedDict, total=False):
         format_version: Required[str]

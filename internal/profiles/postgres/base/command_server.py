@@ -1,4 +1,4 @@
-"""Runs the health check and the diagnosis for admin.py, each in a fork of a process that has loaded their modules (decision 55). It keeps
+"""Runs the health check and the diagnosis for admin.py, each in a fork of a process that has loaded their modules. It keeps
 no result and no connection."""
 from __future__ import annotations
 

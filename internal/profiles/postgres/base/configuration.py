@@ -73,7 +73,7 @@ if TYPE_CHECKING:
 MEMBER_ROLES = ["replicator", "rewinder", "quorate"]
 DEFAULT_RULES = ["hostssl all +certificate_users all cert", "hostssl all all all scram-sha-256"]
 
-# synchronous_mode quorum can lose acknowledged commits (docs/decisions/0041-postgresql-under-patroni.md).
+# synchronous_mode quorum can lose acknowledged commits (docs/decisions/postgresql.md).
 PATRONI: Document = {
     "synchronous_mode": True, "synchronous_mode_strict": True, "synchronous_node_count": 1, "failsafe_mode": True,
     "loop_wait": 2, "member_slots_ttl": "24h",

@@ -285,7 +285,7 @@ def why_there_is_no_primary(store: Store) -> Finding:
         return finding("no-leader", "no replica is the primary, and Patroni is paused", "run `patronictl resume` in any replica")
     names = [replica_of(name) for name in store.eligible_members()]
     return finding("no-leader", f"no replica is the primary, and only {' or '.join(names) or 'the last one'} may be promoted",
-                   "if that lasts longer than a minute, bring that replica back, or see docs/guides/postgres-recovery.md")
+                   "if that lasts longer than a minute, bring that replica back, or see `quorate explain guides/postgres-recovery`")
 
 
 def find_followers(server: Server, store: Store | None) -> Iterator[Follower]:

@@ -1,4 +1,4 @@
-"""Closes the source, verifies the copy, and opens it. The two are never both open (decision 49)."""
+"""Closes the source, verifies the copy, and opens it. The two are never both open (docs/decisions/postgresql.md)."""
 from __future__ import annotations
 
 import contextlib

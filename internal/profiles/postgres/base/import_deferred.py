@@ -1,4 +1,4 @@
-"""The parts of the schema that an import's target lacks, or has in another form, until the cutover (decision 49)."""
+"""The parts of the schema that an import's target lacks, or has in another form, until the cutover (docs/decisions/postgresql.md)."""
 from __future__ import annotations
 
 import functools

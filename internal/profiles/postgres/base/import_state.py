@@ -1,4 +1,4 @@
-"""The record of each import. It is a row in the database, so that a failover keeps it and the data consistent (decision 49)."""
+"""The record of each import. It is a row in the database, so that a failover keeps it and the data consistent."""
 from __future__ import annotations
 
 import contextlib

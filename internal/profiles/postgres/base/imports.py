@@ -1,4 +1,4 @@
-"""The requests of `quorate import`. The package internal/dbimport has the protocol. The source's Secret arrives on standard input."""
+"""The requests of `quorate import`. planner/database/dbimport has the protocol. The source's Secret arrives on standard input."""
 from __future__ import annotations
 
 import contextlib

@@ -139,7 +139,7 @@ def require_eligible(store: Store, member: str, subject: str) -> None:
         others = [replica_of(name) for name in store.synchronous_standbys()]
         raise Failure(f"{subject} may lack acknowledged commits. " + (
             f"Run `quorate switchover {others[0]}`, which has them all" if others else
-            "No standby is recorded as synchronous, so repair the last primary, or see docs/guides/postgres-recovery.md"))
+            "No standby is recorded as synchronous, so repair the last primary, or see `quorate explain guides/postgres-recovery`"))
 
 
 def check_take_over() -> str:

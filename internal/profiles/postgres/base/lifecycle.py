@@ -131,7 +131,8 @@ def start() -> NoReturn:
     print("Waiting for etcd to have a quorum.", flush=True)
     if not wait_for("etcd to have a quorum", read_usable_store, 86400).text("initialize"):
         print("PostgreSQL has data, but etcd has no record of it. Patroni could promote a stale standby, so it is not started. See "
-              "docs/guides/postgres.md#copy-the-data-out." if had_data else "Waiting for the database to be initialised.", flush=True)
+              "`quorate explain guides/postgres#copy-the-data-out`."
+              if had_data else "Waiting for the database to be initialised.", flush=True)
     store = wait_for("etcd to have a record of the database", read_initialised_store, 30 * 86400)
     adopt_identity(store.json("identity"), had_data)
     supervisor.wait_for_successor()

@@ -1,4 +1,4 @@
-"""Keeps logical replication consumers from getting ahead of a standby that may be promoted (decision 48). patches.py installs the wrappers.
+"""Keeps logical replication consumers from getting ahead of a standby that may be promoted. patches.py installs the wrappers.
 """
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 """The main process of a read replica. It follows the primary without Patroni or etcd, so that no member's decision can depend on it
-(docs/decisions/0047-read-replicas.md). It answers the health checks of Patroni's API."""
+(docs/decisions/postgresql.md). It answers the health checks of Patroni's API."""
 from __future__ import annotations
 
 import concurrent.futures

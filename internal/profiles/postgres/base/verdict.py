@@ -1,4 +1,4 @@
-"""What a member does about a stall (decision 51). judge is a pure function: watchdog.py observes, and supervisor.py acts."""
+"""What a member does about a stall. judge is a pure function: watchdog.py observes, and supervisor.py acts."""
 from __future__ import annotations
 
 from typing import NamedTuple

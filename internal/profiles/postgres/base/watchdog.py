@@ -1,4 +1,4 @@
-"""Observes a member from outside Patroni's loop, which can block, and publishes the verdict of verdict.py (decision 51). Each probe has a
+"""Observes a member from outside Patroni's loop, which can block, and publishes the verdict of verdict.py. Each probe has a
 thread of its own. The thread that decides never touches the volume or the server."""
 from __future__ import annotations
 
