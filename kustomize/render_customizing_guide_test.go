@@ -54,6 +54,7 @@ func mergeIntoExampleTopology(t *testing.T, part []byte) *regions.Topology {
 	assert.NilError(t, yaml.Unmarshal(part, &overrides))
 	spec := whole["spec"].(map[string]any)
 	delete(spec["dns"].(map[string]any), "publish") // the part may define other clusters
+	spec["helperImage"] = "registry.example.com/quorate:v1.0.0"
 	maps.Copy(spec, overrides.Spec)
 	text, err := yaml.Marshal(whole)
 	assert.NilError(t, err)

@@ -37,6 +37,8 @@ func planAccountsOfNewDatabase(ps *planState, b *planBuilder) {
 	step.Payload.KeepsExisting = ps.restoreSource != nil
 	if ps.restoreSource == nil {
 		checkAccountsOfNewDatabase(ps, b)
+	} else {
+		step.Why += "; restored roles get the passwords in these Secrets"
 	}
 	b.chainStep(step)
 }

@@ -152,6 +152,20 @@ func TestReadOnlyModesNeedNoWrites(t *testing.T) {
 	}
 }
 
+// Whoever can create a Secret in kube-system can obtain the token of a ServiceAccount there.
+func TestOnlyScratchNamespaceModesWriteSecretsEverywhere(t *testing.T) {
+	t.Parallel()
+	cluster := newTestCluster()
+	cluster.Secure, cluster.KeepsCA = true, true
+	for _, mode := range Modes() {
+		isScratch := slices.Contains([]string{"backup-verify", "restore-drill", "profile-test"}, string(mode))
+		for _, n := range Requirements(mode, cluster) {
+			isWrite := n.Resource == "secrets" && slices.Contains([]string{"create", "patch", "update"}, n.Verb)
+			assert.Check(t, !isWrite || n.Namespace != "" || isScratch, "%s needs to %s", mode, n)
+		}
+	}
+}
+
 func TestManifestGrantsExactlyTheRequirements(t *testing.T) {
 	t.Parallel()
 	subjects := []Subject{{Kind: "User", Name: "it's: jane"}, {Kind: "ServiceAccount", Name: "deployer", Namespace: "ci"}}

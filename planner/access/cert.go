@@ -39,12 +39,13 @@ func (b *requirementsBuilder) addCertificateManagement() {
 		return
 	}
 	b.addNamespaced("to manage the replicas' certificates", coreGroup, "secrets", name, "get", "create", "patch")
-	// The CA's namespace does not exist yet when these permissions are granted, so it cannot contain a Role.
+	// Any cluster may have a copy of the CA, but only some need its namespace, so reading it cannot depend on a Role.
 	ca := regions.CASecretName(b.cluster.Deployment)
 	const reason = "to access the CA's private key, which is stored in a separate namespace"
 	b.addVerbs(reason, false, coreGroup, "secrets", "", ca, "get")
 	if b.cluster.KeepsCA {
 		b.addVerbs(reason, false, coreGroup, "namespaces", "", ca, "get", "create", "patch")
-		b.addVerbs(reason, false, coreGroup, "secrets", "", ca, "create", "patch")
+		// In another namespace, a Secret of that name could receive the token of any ServiceAccount.
+		b.addVerbs(reason, false, coreGroup, "secrets", ca, ca, "create", "patch")
 	}
 }

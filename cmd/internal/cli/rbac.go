@@ -33,8 +33,9 @@ func rbacCommand(a *app) *cobra.Command {
 		Long: "Print the least-privilege RBAC manifests for one way of using quorate. No cluster is contacted.\n\n" +
 			"For each cluster, the output has a Role and RoleBinding in the deployment's namespace, and a ClusterRole and " +
 			"ClusterRoleBinding for the few permissions outside it. The rules are derived from the topology and its overlays, and a " +
-			"comment explains each rule. The namespace must exist before you apply the Role. Each subject has its own " +
-			"binding, which you delete to revoke its access.\n\n--mode selects the commands to allow:\n" +
+			"comment explains each rule. Create the namespaces before you apply the Roles: the deployment's, and quorate-DEPLOYMENT-ca " +
+			"if quorate issues the certificates. Each subject has its own binding, which you delete to revoke its access." +
+			"\n\n--mode selects the commands to allow:\n" +
 			"\n    read-only     status, plan --read-only\n    plan          plan (server-side dry runs need write permissions)\n" +
 			"    apply         apply\n    drill         drill\n    destroy       destroy\n    destroy-data  destroy --delete-data\n" +
 			"    preflight     preflight\n    probe         preflight with network tests from pods\n" +

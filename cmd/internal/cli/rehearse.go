@@ -79,8 +79,8 @@ func rehearseCommand(a *app) *cobra.Command {
 			"another topology file describes. With a PLAN saved by `quorate plan -o PLAN`, it starts from the state recorded in that " +
 			"plan.\n\nThe simulator covers the StatefulSet controllers, DNS and the database. It cannot know how long your replicas " +
 			"take to restart (set --restart-time), or how your clusters are configured (use `quorate preflight`).\n\n" +
-			"rehearse refuses what apply would, and takes the same override flags, such as --allow-removal. The regions in " +
-			"--exclude-region are unreachable.\n\n" +
+			"rehearse has the refusals of apply that need no live cluster or image, and takes the same override flags, such as " +
+			"--allow-removal. The regions in --exclude-region are unreachable.\n\n" +
 			"--replace simulates `quorate replace` instead: the deployment matches the topology, and one replica loses its volume.\n\n" +
 			"--restore and --recover simulate `quorate backup restore` and `quorate recover` for a deployment that matches the " +
 			"topology. The regions in --lost are unreachable and never return.\n\n" +

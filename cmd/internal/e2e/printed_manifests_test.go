@@ -12,6 +12,8 @@ import (
 
 	"gotest.tools/v3/assert"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"quorate.dev/quorate/regions"
 )
 
 const (
@@ -111,8 +113,10 @@ func deleteNamespaces(t *testing.T, h *sandboxHandle, names ...string) {
 func newPrintedDeployment(t *testing.T, h *sandboxHandle, name, spec, schedules string) *testDeployment {
 	t.Helper()
 	d := newTestDeployment(t, h, name)
-	h.kubectl(t, "", "--context=use1", "create", "namespace", name)
-	t.Cleanup(func() { deleteNamespaces(t, h, name) })
+	for _, namespace := range []string{name, regions.CASecretName(name)} {
+		h.kubectl(t, "", "--context=use1", "create", "namespace", namespace)
+		t.Cleanup(func() { deleteNamespaces(t, h, namespace) })
+	}
 	assert.NilError(t, os.CopyFS(filepath.Join(d.dir, "nats"), os.DirFS("../../../docs/examples/profiles/nats")))
 	d.dir = filepath.Join(d.dir, "environments", "production")
 	files := printedFiles()

@@ -7,9 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"gotest.tools/v3/assert"
 	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/yaml"
@@ -93,6 +95,10 @@ func (d *testDeployment) createRBACObject(cluster, document string, into *grante
 		var object rbacv1.Role
 		read(&object)
 		into.roles = append(into.roles, &object)
+		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: object.Namespace}}
+		if _, err = d.sandbox.clients[cluster].CoreV1().Namespaces().Create(ctx, namespace, metav1.CreateOptions{}); err != nil {
+			assert.Assert(d.t, apierrors.IsAlreadyExists(err), err)
+		}
 		_, err = api.Roles(object.Namespace).Create(ctx, &object, metav1.CreateOptions{})
 	case "ClusterRole":
 		var object rbacv1.ClusterRole

@@ -127,8 +127,8 @@ func (d *testDeployment) expectTokenActions(code int, args []string, want map[st
 func (d *testDeployment) asUserWithApplyRole(user string) *testDeployment {
 	d.t.Helper()
 	for _, cluster := range clusterNames {
-		d.sandbox.kubectl(d.t, d.expectExit(0, "rbac", "--mode", "apply", "--user", user, "--cluster", cluster).stdout,
-			"--context", cluster, "apply", "-f", "-")
+		roles := d.expectExit(0, "rbac", "--mode", "apply", "--user", user, "--cluster", cluster).stdout
+		d.sandbox.kubectl(d.t, subprocess.WithCANamespace(roles), "--context", cluster, "apply", "-f", "-")
 		d.waitForPermissions(cluster, user, true, regions.Permission{Verb: "list", Resource: "pods", Namespace: d.settings.Name},
 			regions.Permission{Verb: "get", Resource: "namespaces", Name: "kube-system"})
 	}

@@ -91,7 +91,7 @@ func (d *etcdDeployment) kubeconfigWithRole(modes ...string) string {
 		d.mustKubectl(cluster, "-n", namespace, "create", "serviceaccount", account)
 		for _, mode := range modes {
 			roles := d.expectExit(0, "rbac", "--mode", mode, "--cluster", cluster, "--user", "system:serviceaccount:"+namespace+":"+account)
-			d.mustKubectl(cluster, "apply", "-f", d.writeScratchFile(roles.Stdout))
+			d.mustKubectl(cluster, "apply", "-f", d.writeScratchFile(subprocess.WithCANamespace(roles.Stdout)))
 		}
 		token := strings.TrimSpace(d.mustKubectl(cluster, "-n", namespace, "create", "token", account))
 		config.AuthInfos[cluster], config.Contexts[cluster].AuthInfo = &clientcmdapi.AuthInfo{Token: token}, cluster
@@ -119,7 +119,6 @@ func TestScheduledBackups(t *testing.T) {
 	d := scheduled{admin}
 	t.Cleanup(d.removeSchedules)
 	for _, cluster := range clusterNames {
-		d.mustKubectl(cluster, "create", "namespace", "quorate-vault-ca")
 		d.mustKubectl(cluster, "apply", "-f", d.writeScratchFile(d.expectExit(0, "rbac", "--mode", "schedules", "--cluster",
 			cluster).Stdout))
 		d.inJobs(cluster, "create", "secret", "generic", "store",

@@ -154,7 +154,8 @@ func (d *etcdDeployment) restrictNamespaces(modes ...string) {
 		objects := fmt.Sprintf("apiVersion: v1\nkind: Namespace\nmetadata: {name: %s, labels: {pod-security.kubernetes.io/enforce: "+
 			"restricted}}\n", d.settings.Name)
 		for _, mode := range modes {
-			objects += "---\n" + d.expectExit(0, "rbac", "--mode", mode, "--cluster", c.Name, "--group", mode).Stdout
+			roles := d.expectExit(0, "rbac", "--mode", mode, "--cluster", c.Name, "--group", mode).Stdout
+			objects += "---\n" + subprocess.WithCANamespace(roles)
 		}
 		assert.NilError(d.t, os.WriteFile(file, []byte(objects), 0o600))
 		r := d.sandbox.kubectl(d.t, c.Name, "apply", "--server-side", "--field-manager", "admin", "-f", file)

@@ -60,7 +60,8 @@ func TestPostgresReadme(t *testing.T) {
 		d.mustRunInPod(cluster, "chmod 0 /data/pgdata/global/pg_control; "+killServer)
 	}
 	d.waitForDiagnosis("commits wait", func(s diagnosedStatus) bool { return s.Cause != nil && s.Cause.Code == "no-standby" })
-	d.recordSample("../../../../docs/runbooks/quorum-lost.md", "status-unavailable", 19, "quorate status --check")
+	verdict, _, _ := strings.Cut(d.runInShell("quorate status --check 2>&1; [ $? = 19 ]"), "\n\n")
+	d.writeSample("../../../../docs/runbooks/quorum-lost.md", "status-unavailable", "$ quorate status --check\n"+verdict)
 }
 
 // startManualClusters gives the clusters and PostgreSQL's images the manual's names, in a registry of any name.

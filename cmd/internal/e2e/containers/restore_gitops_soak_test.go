@@ -159,7 +159,7 @@ func (d *productionDeployment) grantRoles(modes ...string) {
 	d.t.Helper()
 	for _, cluster := range d.connected {
 		d.applyAsAdministrator(cluster, strings.Join(lists.Map(modes, func(mode string) string {
-			return d.expectExit(0, "rbac", "--mode", mode, "--cluster", cluster, "--group", mode).Stdout
+			return subprocess.WithCANamespace(d.expectExit(0, "rbac", "--mode", mode, "--cluster", cluster, "--group", mode).Stdout)
 		}), "---\n"))
 	}
 }
