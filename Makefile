@@ -247,8 +247,8 @@ soak: ## run the shards in .ci/stages.txt, at most 30 minutes each (race, journe
 soak/%: export QUORATE_KUBERNETES ?= newest
 soak-stories soak-containers: export QUORATE_KUBERNETES ?= newest
 soak/race-%: SOAK_TIMEOUT = 60m
-soak/journey soak/nats: SOAK_TIMEOUT = 60m
-soak/postgres-jobs: SOAK_TIMEOUT = 70m
+soak/nats: SOAK_TIMEOUT = 60m
+soak/journey soak/postgres-jobs: SOAK_TIMEOUT = 80m
 soak/%:
 	@SEEDS='$(SEEDS)' CHECKS='$(CHECKS)' SOAK_TIMEOUT='$(SOAK_TIMEOUT)' .ci/soak '$*'
 

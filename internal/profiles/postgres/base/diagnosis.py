@@ -275,7 +275,8 @@ def why_primary_cannot_commit(store: Store, server: Server | None, findings: lis
     if store.json("config").get("quorate", {}).get("single_copy"):
         return finding("no-standby", "it has had no standby since the recovery, so commits wait",
                        "add regions to the topology, and run `quorate apply`")
-    return finding("no-standby", "it has no synchronous standby, so commits wait", "bring a standby back")
+    return finding("no-standby", "it has no synchronous standby, so commits wait",
+                   "bring a standby back, as `quorate explain no-standby` describes")
 
 
 def why_there_is_no_primary(store: Store) -> Finding:
