@@ -39,9 +39,11 @@ func printExplanation(a *app, query string) error {
 	}
 	switch found := all.Find(query); {
 	case len(found) == 0:
-		hint := "copy the code from the message, or run `quorate explain spec` to list the topology's fields"
+		hint := "copy the code from the message. `quorate explain spec` lists the topology's fields, and " +
+			"`quorate explain guides/troubleshooting` the runbooks"
+		page, _, _ := strings.Cut(query, "#")
 		names := lists.Map(all.Names(), func(name string) string { return strings.TrimPrefix(name, "spec.") })
-		if near := texts.ClosestName(strings.TrimPrefix(query, "spec."), names); near != "" {
+		if near := texts.ClosestName(strings.TrimPrefix(page, "spec."), names); near != "" && page != "" {
 			hint = "did you mean `quorate explain " + near + "`?"
 		}
 		return failure.WithHint(failure.InvalidInput(fmt.Errorf("%.80q is not a known code, topology field, alert or page", query)), hint)

@@ -167,7 +167,8 @@ func (all Entries) Find(query string) Entries {
 }
 
 // findByName ignores case, hyphens, list indexes and the brackets in which messages print codes.
-// A field may omit "spec.", or any other start of its path if nothing else matches. A runbook may omit "runbooks/".
+// A field may omit "spec.", or any other start of its path if nothing else matches. A runbook may omit "runbooks/", and an
+// alert "Quorate".
 func (all Entries) findByName(query string) Entries {
 	normalise := func(name string) string {
 		return strings.ToLower(strings.ReplaceAll(strings.Trim(subscriptPattern.ReplaceAllString(name, ""), "[]. "), "-", ""))
@@ -181,7 +182,8 @@ func (all Entries) findByName(query string) Entries {
 		return exact
 	}
 	if found := lists.Filter(all, func(e Entry) bool {
-		return strings.HasSuffix(normalise(e.Name), "."+query) || strings.HasSuffix(normalise(e.Name), "/"+query)
+		name := normalise(e.Name)
+		return strings.HasSuffix(name, "."+query) || strings.HasSuffix(name, "/"+query) || name == "quorate"+query
 	}); len(found) > 0 {
 		return found
 	}

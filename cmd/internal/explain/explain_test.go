@@ -71,7 +71,10 @@ func TestPagesLeadToEachOther(t *testing.T) {
 		}
 	}
 	assert.Assert(t, count > 0)
-	for _, query := range []string{"lost-node", "runbooks/lost-node", "docs/runbooks/lost-node.md"} {
+	assert.Equal(t, all.Find("DiskFilling")[0].Name, "QuorateDiskFilling")
+	for _, query := range []string{
+		"lost-node", "runbooks/lost-node", "docs/runbooks/lost-node.md", "https://example.com/docs/runbooks/lost-node/#verify",
+	} {
 		assert.Check(t, slices.ContainsFunc(all.Find(query), func(e Entry) bool { return e.Kind == "runbook" && e.Text != "" }), query)
 	}
 	assert.Equal(t, len(all.Find("runbooks/lost-node#nothing")), 0)

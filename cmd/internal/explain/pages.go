@@ -28,8 +28,10 @@ func readPages(pages fs.FS, directory, kind string) (all Entries, err error) {
 	return all, nil
 }
 
+// pageName accepts a page's path in the repository, or its URL there or on the site.
 func pageName(source string) string {
-	return strings.TrimSuffix(strings.TrimPrefix(source, "docs/"), ".md")
+	directory, file := path.Split(strings.TrimSuffix(source, "/"))
+	return path.Base(directory) + "/" + strings.TrimSuffix(file, ".md")
 }
 
 // readAlerts returns an entry for each alert, with the section that its runbook_url names.
@@ -47,8 +49,7 @@ func readAlerts(runbooks Entries) (all Entries, err error) {
 	}
 	for _, group := range file.Groups {
 		for _, rule := range group.Rules {
-			_, target, _ := strings.Cut(rule.Annotations["runbook_url"], "/docs/")
-			for _, e := range runbooks.findPage(target) {
+			for _, e := range runbooks.findPage(rule.Annotations["runbook_url"]) {
 				e.Name, e.Kind, e.Details = rule.Alert, kindAlert, []Detail{{"Severity", rule.Labels["severity"]}}
 				all = append(all, e)
 			}
