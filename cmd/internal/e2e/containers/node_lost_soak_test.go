@@ -19,12 +19,14 @@ import (
 // lostNodeStatus has the keys of `quorate status` that name a lost node.
 type lostNodeStatus struct {
 	State, Sentence string
-	Clusters        []struct {
-		Name  string
-		Pools []struct {
-			Members []struct {
-				LostNode *regions.LostNode `json:"lost_node"`
-			}
+	Clusters        []lostNodeCluster
+}
+
+type lostNodeCluster struct {
+	Name  string
+	Pools []struct {
+		Members []struct {
+			LostNode *regions.LostNode `json:"lost_node"`
 		}
 	}
 }
@@ -36,7 +38,8 @@ func (d *etcdDeployment) waitForLostNode(cluster string, want regions.LostNode) 
 		var status lostNodeStatus
 		r := d.run("status", "--output", "json", "--timeout", "20s")
 		assert.NilError(d.t, json.Unmarshal([]byte(r.Stdout), &status), r.Stderr)
-		got := status.Clusters[slices.Index(clusterNames, cluster)].Pools[0].Members[0].LostNode
+		at := slices.IndexFunc(status.Clusters, func(c lostNodeCluster) bool { return c.Name == cluster })
+		got := status.Clusters[at].Pools[0].Members[0].LostNode
 		if sentence = status.Sentence; got == nil || got.Since.IsZero() || status.State != "exposed" {
 			return sentence
 		}

@@ -5,6 +5,7 @@ package containers
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -143,6 +144,12 @@ func (j *journey) enableOtherFeatures() {
 		s.ExtraSpec += "\n  " + journeyAccounts + fmt.Sprintf(journeySchedules, hour%6, hour)
 	})
 	j.applyWithTerraform()
+	j.t.Cleanup(func() {
+		if j.t.Failed() {
+			j.t.Log(subprocess.Output(exec.Command(binaryPaths.kubectl, "--kubeconfig", j.sandbox.kubeconfig, "--context", "ap1", "-n",
+				j.settings.Name, "logs", "journey-read-0", "--tail=300")))
+		}
+	})
 
 	j.inShop("create table commits (n bigint primary key); alter table commits owner to shop; " +
 		"create role consumer login replication password 'secret'")
@@ -240,6 +247,7 @@ func (j *journey) loseNode() {
 	}
 	j.mustRunAndLog("switchover", cluster+"/"+j.firstPodName(), "--auto-approve")
 	j.sandbox.mustRunSandboxCLI(j.t, "kill", node)
+	j.expectLocalReads("ap1") // the read replica follows the new primary without the node
 	lost := regions.LostNode{Name: node, State: regions.NodeUnreachable, Volume: regions.VolumeUnknown}
 	j.runPrintedCommands(j.waitForLostNode(cluster, lost), 1)
 	j.waitUntilHealthy()
