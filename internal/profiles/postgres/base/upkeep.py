@@ -1,14 +1,16 @@
 """Small tasks that the watchdog's probes perform, because they must not wait for Patroni's loop, or block it."""
 from __future__ import annotations
 
+import glob
 import os
+import shutil
 import socket
 import struct
 import time
 
 import fitness
 import rewinds
-from clients import ZONE, Store, query, read_json, role, write_json
+from clients import DATA, ZONE, Store, query, read_json, role, write_json
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -40,6 +42,7 @@ where slot_type = 'physical' and not active and inactive_since < now() - interva
 class Upkeep:
     def __init__(self) -> None:
         self.due, self.is_corrupt = 0.0, False
+        self.has_last_segments = False  # of the earlier timelines, since this member became the primary
         self.redo = 0  # of the last checkpoint before the standbys stopped confirming WAL
         self.checksums: tuple[float, float] | None = None  # the times of the last failure and of the last reset, until they are recorded
 
@@ -57,7 +60,7 @@ class Upkeep:
             print(f"Releasing the xmin of replication slot {slot}, whose standby is absent.", flush=True)
             release_horizon(slot, position)
 
-    def maintain_volume(self, store: Store, unconfirmed_seconds: float) -> None:
+    def maintain_volume(self, store: Store, unconfirmed_seconds: float, is_primary: bool) -> None:
         if checksums := self.checksums:
             self.checksums, self.is_corrupt = None, record_checksum_failure(*checksums)
         if 1.5 < unconfirmed_seconds < 3 * store.failover_timeout() and not store.json("config").get("quorate", {}).get("archive"):
@@ -65,6 +68,27 @@ class Upkeep:
             rewinds.retain_wal(self.redo)
         else:
             self.redo = 0
+        if is_primary and not self.has_last_segments and not fitness.volume_problem(fitness.ROOMY):
+            copy_partial_segments()
+            self.has_last_segments = True
+        self.has_last_segments &= is_primary
+
+
+def copy_partial_segments() -> None:
+    """A promotion renames the last segment of the previous timeline to NAME.partial. If that timeline also began in the segment, a standby
+    on an earlier one asks for NAME forever. The copy must not be archived, nor be a link, because both names can be recycled."""
+    for partial in glob.glob(f"{DATA}/pg_wal/{'[0-9A-F]' * 24}.partial"):
+        if os.path.exists(segment := partial.removesuffix(".partial")):
+            continue
+        copy = shutil.copy(partial, f"{DATA}/pg_wal/xlogtemp.copy")  # the server removes such a file after a crash
+        open(mark := f"{DATA}/pg_wal/archive_status/{os.path.basename(segment)}.done", "a").close()
+        for path in copy, os.path.dirname(mark):
+            descriptor = os.open(path, os.O_RDONLY)
+            try:
+                os.fsync(descriptor)
+            finally:
+                os.close(descriptor)
+        os.rename(copy, segment)
 
 
 def unblock_replay(connection: Connection, leader: str) -> None:

@@ -119,7 +119,7 @@ class Watchdog:
 
     def probe_volume(self) -> int:
         with contextlib.suppress(OSError):
-            self.upkeep.maintain_volume(self.store, self.progress.standbys.seconds(time.monotonic()))
+            self.upkeep.maintain_volume(self.store, self.progress.standbys.seconds(time.monotonic()), self.is_primary)
         self.flush_errors = 0 if probes.flush_volume() else self.flush_errors + 1
         with contextlib.suppress(OSError):
             return os.stat(f"{DATA}/pg_wal").st_mtime_ns

@@ -311,8 +311,20 @@ class Rewind(pod.TestCase):
             pod.write(f"{self.data}/global/pg_control", "\0" * 40 + (redo << 24).to_bytes(8, sys.byteorder).decode())
             for number in range(5):
                 pod.write(f"{self.data}/pg_wal/archive_status/{pod.segment_name(1, number)}.done")
-            tasks.maintain_volume(clients.Store(), seconds)
+            tasks.maintain_volume(clients.Store(), seconds, False)
             self.assertEqual(len(os.listdir(f"{self.data}/pg_wal/archive_status")), recyclable)
+
+    def test_each_promotion_copies_the_partial_segment_for_standbys_but_not_for_the_archive(self):
+        tasks, wal = upkeep.Upkeep(), f"{self.data}/pg_wal"
+        for timeline in 2, 3:
+            name = pod.segment_name(timeline, 13)
+            pod.write(f"{wal}/{name}.partial", "records")
+            pod.write(f"{wal}/archive_status/{name}.partial.ready")
+            for is_primary in False, True:
+                tasks.maintain_volume(clients.Store(), 0, is_primary)
+                self.assertEqual([os.path.exists(f"{wal}/{path}") for path in (name, f"archive_status/{name}.done")], [is_primary] * 2)
+            copy = os.stat(f"{wal}/{name}")
+            self.assertEqual((copy.st_size, copy.st_nlink), (len("records"), 1))
 
     def test_source_must_still_be_the_primary(self):
         self.etcd.set(leader=STANDBY, sync={"leader": OTHER, "sync_standby": STANDBY})

@@ -17,4 +17,4 @@ class RestartVersion(unittest.TestCase):
 
     def test_a_change_decides_on_the_version(self):
         digest = hashlib.sha256("".join((SCRIPTS / f"{name}.py").read_text() for name in LOADED_AT_START).encode()).hexdigest()[:12]
-        self.assertEqual((clients.LAUNCHER, digest), (7, "b099dd110b9c"), "raise LAUNCHER if running members need this change")
+        self.assertEqual((clients.LAUNCHER, digest), (7, "21502c268ff6"), "raise LAUNCHER if running members need this change")
