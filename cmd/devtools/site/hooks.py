@@ -15,6 +15,7 @@ IMAGES = (".png", ".svg")
 
 # It matches code too, so that links inside code are left alone.
 LINK = re.compile(r"(?ms:^ *```.*?^ *```)|`[^`\n]*`|\]\((?P<target>[^)\s#:]+)(?P<anchor>#[^)\s]*)?\)")
+ALERTS = re.findall(r"(?s)- alert: (\w+).*?runbook_url: \S*?/(docs/\S+)", (ROOT / "docs/examples/monitoring/alerts.yaml").read_text())
 LIST_ITEM = re.compile(r"(-|\d+\.) +")
 
 
@@ -73,6 +74,13 @@ def on_page_markdown(markdown: str, page: Any, **_: object) -> str:
     def redirect(found: re.Match[str]) -> str:
         return f"]({page_of(found['target'].rstrip('/'))}{found['anchor'] or ''})" if found["target"] else found[0]
 
+    def name_alerts(heading: re.Match[str]) -> str:
+        """The search then leads from an alert to its section of a runbook."""
+        anchor = re.sub(r"[^\w -]", "", heading[1].lower()).replace(" ", "-")
+        names = [f"`{name}`" for name, target in ALERTS if target == f"{page.file.src_uri}#{anchor}"]
+        return f"{heading[0]}\n\nAlerts: {', '.join(names)}" if names else heading[0]
+
+    markdown = re.sub(r"(?m)^#+ (.+)", name_alerts, markdown)
     if page.file.src_uri.startswith("docs/decisions/"):
         page.meta["search"] = {"boost": 0.3}
     return markdown if "``````" in markdown else indent_lists(LINK.sub(redirect, markdown))
