@@ -106,7 +106,7 @@ func (p *Plan) batchOf(id regions.ReplicaID) []regions.ReplicaID {
 
 // updatesInBatch reports whether one of the plan's batches includes all replicas that a step of another plan updates.
 func (p *Plan) updatesInBatch(s Step) bool {
-	return s.Kind == KindPartition && len(s.Disrupts) > 0 && len(lists.Difference(s.Disrupts, p.batchOf(s.Disrupts[0]))) == 0
+	return s.Traits().Undo == undoUpdate && len(s.Disrupts) > 0 && len(lists.Difference(s.Disrupts, p.batchOf(s.Disrupts[0]))) == 0
 }
 
 // describeUnfitForBatch returns why a replica must restart alone, or "". Two pods that need another node may count on the same one.
