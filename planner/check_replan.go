@@ -92,7 +92,6 @@ func (s Step) needsApproval() bool {
 func (p *Plan) describeOtherSteps(fresh *Plan) (out []string) {
 	for _, s := range fresh.Steps {
 		switch was := p.findStep(s.ID); {
-		case was == nil && p.updatesInBatch(s): // the fresh plan has grouped the same updates differently
 		case was == nil && p.cannotRunWithout(s, fresh):
 			out = append(out, "it now also needs the step \""+s.Summary+"\"")
 		case was == nil || !s.needsApproval():
@@ -123,11 +122,11 @@ func (p *Plan) defers(s Step) bool {
 }
 
 // cannotRunWithout reports whether a step that only the fresh plan has makes p stale. A step that the user saw as deferred does not. Nor
-// does a new repair, because the guard waits for the replicas that are down.
+// does a new repair, because the guard waits for the replicas that are down, or an update that p has in one of its batches.
 func (p *Plan) cannotRunWithout(s Step, fresh *Plan) bool {
 	changesMembers := func(s Step) bool { return s.Traits().Replicas == EffectAdds && !s.Payload.Missing || removesMember(s) }
 	isRepair := s.Traits().Final == "" && fresh.DisruptionOf(s).Down
-	return !p.defers(s) && !isRepair &&
+	return !p.defers(s) && !isRepair && !p.updatesInBatch(s) &&
 		(s.needsApproval() || s.Traits().Replicas == EffectAdds && slices.ContainsFunc(p.Steps, changesMembers))
 }
 
