@@ -44,7 +44,7 @@ func (b *requirementsBuilder) addCertificateManagement() {
 	const reason = "to access the CA's private key, which is stored in a separate namespace"
 	b.addVerbs(reason, false, coreGroup, "secrets", "", ca, "get")
 	if b.cluster.KeepsCA {
-		b.addVerbs(reason, false, coreGroup, "namespaces", "", ca, "get", "create", "patch")
+		b.addVerbs(reason, false, coreGroup, "namespaces", "", ca, "get", "patch")
 		// In another namespace, a Secret of that name could receive the token of any ServiceAccount.
 		b.addVerbs(reason, false, coreGroup, "secrets", ca, ca, "create", "patch")
 	}

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/yaml"
 
+	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -185,7 +186,8 @@ func TestPrintedRBACIsSufficientAndMinimal(t *testing.T) {
 	operator := *admin
 	var usage *permissionRecorder
 	operator.sandbox, usage = admin.sandbox.impersonateUser(t, "rights-apply")
-	operator.checkMissingPermissionRefusesApply(usage, printed["use1"].roles[0])
+	role := lists.Filter(printed["use1"].roles, func(r *rbacv1.Role) bool { return r.Namespace == "rights" })[0]
+	operator.checkMissingPermissionRefusesApply(usage, role)
 	operator.mustApply()
 	operator.checkCertificatesAreReissued(admin)
 	operator.writeTopology(func(s *topologySettings) { s.Image = "v25.4.1" })
@@ -197,7 +199,7 @@ func TestPrintedRBACIsSufficientAndMinimal(t *testing.T) {
 			t.Errorf("%s: permissions printed but never used:\n  %s", cluster, strings.Join(unused, "\n  "))
 		}
 	}
-	operator.checkUpgradeWithoutPDBPermissions(printed["use1"].roles[0])
+	operator.checkUpgradeWithoutPDBPermissions(role)
 	admin.settings = operator.settings
 	admin.checkReadOnlyAndPlanModes()
 }

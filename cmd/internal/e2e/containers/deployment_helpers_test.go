@@ -199,10 +199,11 @@ func (d *etcdDeployment) deleteNamespaces() { d.deleteNamespace(d.settings.Name)
 func (d *workspace) deleteNamespace(name string) {
 	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout) // the test's context is already cancelled
 	defer cancel()
-	for _, cluster := range clusterNames {
+	shared := slices.DeleteFunc(slices.Clone(clusterNames), func(cluster string) bool { return d.sandbox.clients[cluster] == nil })
+	for _, cluster := range shared {
 		_ = d.sandbox.clients[cluster].CoreV1().Namespaces().Delete(ctx, name, metav1.DeleteOptions{}) // not every test installs
 	}
-	for _, cluster := range clusterNames {
+	for _, cluster := range shared {
 		for ctx.Err() == nil {
 			pods, err := d.sandbox.clients[cluster].CoreV1().Pods(name).List(ctx, metav1.ListOptions{})
 			if err == nil && len(pods.Items) == 0 {

@@ -105,7 +105,10 @@ func (d *postgresDeployment) writeReadmeTopology() {
 // startImportSource starts a server with one obstacle, a large object.
 func (d *postgresDeployment) startImportSource() {
 	d.mustKubectl("use1", "run", "source", "--image=registry.example.com/postgres-patroni:17.12",
-		`--overrides={"spec": {"securityContext": {"runAsUser": 999}}}`, "--command", "--", "bash", "-ec",
+		"--override-type=strategic", `--overrides={"spec": {
+		"securityContext": {"runAsUser": 999, "runAsNonRoot": true, "seccompProfile": {"type": "RuntimeDefault"}},
+		"containers": [{"name": "source", "securityContext": {"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}}}]}}`,
+		"--command", "--", "bash", "-ec",
 		`PATH=/usr/lib/postgresql/17/bin:$PATH; cd /tmp; initdb -D data -U postgres --no-sync --encoding=UTF8
 		echo 'host all all all scram-sha-256' >> data/pg_hba.conf
 		pg_ctl start -D data -o "-k /tmp --listen_addresses='*' --wal_level=logical --max_slot_wal_keep_size=1GB"
