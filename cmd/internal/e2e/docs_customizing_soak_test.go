@@ -123,6 +123,7 @@ func (d *testDeployment) mergeIntoTopologySpec(fragment string) {
 	}
 	spec := whole["spec"].(map[string]any)
 	delete(spec["dns"].(map[string]any), "publish") // the fragment may define other clusters
+	spec["helperImage"] = "registry.example.com/quorate:v1.0.0"
 	maps.Copy(spec, over.Spec)
 	if text, err = yaml.Marshal(whole); err != nil {
 		d.t.Fatal(err)
