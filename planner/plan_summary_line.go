@@ -70,7 +70,7 @@ func (p *Plan) objectCounts() string {
 func (p *Plan) describeDNSTokens() string {
 	n := 0
 	for _, s := range p.Steps {
-		if len(s.Payload.Tasks) == 0 { // otherwise they are the schedules' tokens
+		if s.Payload.Hook == "" { // the hooks' peers have other meanings
 			n += len(s.Payload.Peers)
 		}
 	}

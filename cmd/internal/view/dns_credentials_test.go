@@ -35,6 +35,7 @@ func TestPlanCountsCredentials(t *testing.T) {
 	p := &planner.Plan{Steps: []planner.Step{
 		{ID: "a/credentials", Payload: planner.Payload{Peers: []string{"b", "c"}}},
 		{ID: "b/credentials", Payload: planner.Payload{Peers: []string{"a"}}},
+		{ID: "repository", Payload: planner.Payload{Hook: planner.HookCheckRepository, Peers: []string{"a", "b"}}},
 	}}
 	golden.Assert(t, planSummary(p)+"\n", "summary-credentials.golden")
 }
