@@ -79,7 +79,7 @@ func TestCustomizingGuideExamplesPassDryRun(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, namespace := range []string{name, "quorate-" + name + "-jobs"} {
+	for _, namespace := range []string{name, "quorate-" + name + "-jobs", "quorate-" + name + "-copy"} {
 		d.sandbox.kubectl(t, "", "--context", "use1", "create", "namespace", namespace)
 	}
 	accepted := 0
