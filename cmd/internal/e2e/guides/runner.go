@@ -73,6 +73,9 @@ func (r *Runner) runCommand(command string) int {
 	return r.waitForExitCode()
 }
 
+// kubeletDenialPattern matches an event of a new pod, whose kubelet the node authorizer has yet to admit. It is not about the user's role.
+var kubeletDenialPattern = regexp.MustCompile(`forbidden:\s+User\s+"system:node:`)
+
 // promptPattern matches the shell prompt and captures the last exit code, or matches a quorate prompt and captures the name that it asks
 // for.
 var promptPattern = regexp.MustCompile(`<exit ([0-9]+)>$|Only 'yes' is accepted: $|type the deployment name: $|` +
@@ -134,7 +137,7 @@ func (r *Runner) runPage(t *testing.T, page Page) {
 	for _, c := range commands {
 		r.identity.assumeRole(t, c, workDir)
 		output := r.mustRunCommand(replacer.Replace(c.text))
-		if slices.Contains(c.modes(), "apply") && strings.Contains(output, "forbidden:") {
+		if slices.Contains(c.modes(), "apply") && strings.Contains(kubeletDenialPattern.ReplaceAllString(output, ""), "forbidden:") {
 			t.Errorf("%s do not allow all checks of: %s", c.role, c.text)
 		}
 		if dir, changed := strings.CutPrefix(c.text, "cd "); changed {
