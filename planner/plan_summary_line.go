@@ -70,7 +70,7 @@ func (p *Plan) objectCounts() string {
 func (p *Plan) describeDNSTokens() string {
 	n := 0
 	for _, s := range p.Steps {
-		if s.Payload.Hook == "" { // the hooks' peers have other meanings
+		if s.Payload.Hook == "" { // in a hook's step, Peers is not about the DNS servers
 			n += len(s.Payload.Peers)
 		}
 	}

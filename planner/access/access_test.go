@@ -152,7 +152,7 @@ func TestReadOnlyModesNeedNoWrites(t *testing.T) {
 	}
 }
 
-// Whoever can create a Secret in kube-system can obtain the token of a ServiceAccount there.
+// The permission to create a Secret in kube-system is enough to obtain the token of any ServiceAccount there.
 func TestOnlyScratchNamespaceModesWriteSecretsEverywhere(t *testing.T) {
 	t.Parallel()
 	cluster := newTestCluster()

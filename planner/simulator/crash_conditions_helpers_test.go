@@ -81,7 +81,7 @@ func (s *verifiedConditions) recordUpdate(f *Simulator, step planner.Step) {
 func (s *verifiedConditions) withActualBatches(baseline map[string]time.Duration, oldTag string) map[string]time.Duration {
 	out := maps.Clone(baseline)
 	maps.DeleteFunc(out, func(condition string, _ time.Duration) bool {
-		return strings.Contains(condition, " anew") && strings.Contains(condition, " "+oldTag)
+		return strings.Contains(condition, " recreated") && strings.Contains(condition, " "+oldTag)
 	})
 	for _, serving := range s.beforeUpdates {
 		out["the database is well with "+serving], out["all stay ready with "+serving] = 0, time.Second
@@ -100,7 +100,7 @@ func (s *verifiedConditions) describeServingReplicas(f *Simulator) string {
 			}
 			condition := fmt.Sprint(p.id, " ", p.image[strings.LastIndexByte(p.image, ':')+1:])
 			if !s.initialPods[p.podAndVolumeID()] {
-				condition += " anew"
+				condition += " recreated"
 			}
 			out = append(out, condition)
 		}
@@ -110,7 +110,7 @@ func (s *verifiedConditions) describeServingReplicas(f *Simulator) string {
 
 // hasRecreatedPod reports whether a serving pod was created since recording started. The caller must hold the mutex.
 func (s *verifiedConditions) hasRecreatedPod(f *Simulator) bool {
-	return strings.Contains(s.describeServingReplicas(f), " anew")
+	return strings.Contains(s.describeServingReplicas(f), " recreated")
 }
 
 // recordCompletedCheck records a health check or soak that has finished. The caller must hold the mutex.

@@ -40,7 +40,7 @@ func printExplanation(a *app, query string) error {
 	switch found := all.Find(query); {
 	case len(found) == 0:
 		hint := "copy the code from the message. `quorate explain spec` lists the topology's fields, and " +
-			"`quorate explain guides/troubleshooting` the runbooks"
+			"`quorate explain guides/troubleshooting` lists the runbooks"
 		page, _, _ := strings.Cut(query, "#")
 		names := lists.Map(all.Names(), func(name string) string { return strings.TrimPrefix(name, "spec.") })
 		if near := texts.ClosestName(strings.TrimPrefix(page, "spec."), names); near != "" && page != "" {
