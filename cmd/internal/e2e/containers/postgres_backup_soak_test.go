@@ -181,7 +181,7 @@ func (d *postgresDeployment) checkImageThatCannotArchive() {
 	assert.DeepEqual(d.t, d.podUIDs(), before)
 }
 
-// Archiving is enabled on a running database. The repository then hangs during a failover, which leaves a gap.
+// Archiving is enabled on a running database. The repository then hangs during a failover, and later loses a segment.
 func TestPostgresBackups(t *testing.T) {
 	d := newPostgresDeployment(t, "archived")
 	d.install()
@@ -205,13 +205,16 @@ func TestPostgresBackups(t *testing.T) {
 	}
 	waitForAlerts("ArchivingFails")
 	inGap := d.query("eu1", "select now()")
-	d.query("eu1", "select pg_switch_wal()")
+	inherited := d.query("eu1", "select pg_walfile_name(pg_switch_wal() - 1)")
 	c.waitForWrites(20)
 	d.stopClusters("eu1")
 	c.waitForWrites(50)
 
 	c.beginPhase("the repository responds again")
 	resume()
+	d.archiveNow()
+	assert.Equal(t, len(d.waitUntilRecoverable().Archive.Ranges), 1)
+	store.deleteSegment(generation, inherited)
 	waitForAlerts("ArchiveGap")
 	assert.Assert(t, cmp.Contains(d.expectExit(1, "backup", "verify", "--time", inGap).Stderr, "[unrecoverable-time]"))
 	assert.Equal(t, d.archiveResult("backup", "create").Generation, generation)

@@ -50,6 +50,8 @@ func TestPostgresReadme(t *testing.T) {
 	d.writeSample("../../../../docs/guides/drills.md", "drill", result[max(strings.Index(result, "The drill passed"), 0):])
 
 	d.waitUntilHealthy()
+	d.archiveNow()
+	d.waitUntilRecoverable()
 	d.stopClusters("use1")
 	d.waitForDiagnosis("one region is lost", func(s diagnosedStatus) bool { return s.State == "silent" && len(s.Followers) == 1 })
 	d.recordSample(postgresGuide, "status-degraded", 19, "quorate status --check")

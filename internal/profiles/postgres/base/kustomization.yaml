@@ -26,11 +26,12 @@ configMapGenerator:
        packed/import_check.py, packed/import_compare.py, packed/import_copy.py, packed/import_cutover.py, packed/import_deferred.py,
        packed/import_exclusions.py, packed/import_findings.py, packed/import_inventory.py, packed/import_roles.py, packed/import_schema.py,
        packed/import_settings.py, packed/import_source.py, packed/import_stalls.py, packed/import_state.py, packed/import_tables.py,
-       packed/imports.py, packed/jobs.py, packed/leadership.py, packed/lifecycle.py, packed/logical.py, packed/patches.py, packed/peers.py,
-       packed/primary.py, packed/probes.py, packed/read_slots.py, packed/reader.py, packed/reader_commands.py, packed/reader_server.py,
-       packed/recovery_point.py, packed/repository.py, packed/repository_check.py, packed/restore.py, packed/rewinds.py, packed/scratch.py,
-       packed/slot_findings.py, packed/stalls.py, packed/standbys.py, packed/supervisor.py, packed/upkeep.py, packed/validation.py,
-       packed/verdict.py, packed/verification.py, packed/volume.py, packed/waits.py, packed/wal.py, packed/watchdog.py, restart-version.txt]
+       packed/imports.py, packed/inherited_wal.py, packed/jobs.py, packed/leadership.py, packed/lifecycle.py, packed/logical.py,
+       packed/patches.py, packed/peers.py, packed/primary.py, packed/probes.py, packed/read_slots.py, packed/reader.py,
+       packed/reader_commands.py, packed/reader_server.py, packed/recovery_point.py, packed/repository.py, packed/repository_check.py,
+       packed/restore.py, packed/rewinds.py, packed/scratch.py, packed/slot_findings.py, packed/stalls.py, packed/standbys.py,
+       packed/supervisor.py, packed/upkeep.py, packed/validation.py, packed/verdict.py, packed/verification.py, packed/volume.py,
+       packed/waits.py, packed/wal.py, packed/watchdog.py, restart-version.txt]
     options:
       disableNameSuffixHash: true
       labels:

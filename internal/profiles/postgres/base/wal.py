@@ -13,6 +13,9 @@ FAILED = "/tmp/archive-failed"
 # either for long, but giving up on a slow one leaves a gap in the archive.
 SECONDS_WITH_SERVER, SECONDS_WITHOUT, RETRY_SECONDS = 600, 60, 120
 
+# pgBackRest's exit code if the archive has the file with other content.
+DIFFERS = 45
+
 
 def count_recent_failures() -> int:
     """The file has one byte for each consecutive failure."""
@@ -37,7 +40,14 @@ def pgbackrest(*arguments: str) -> None:
 
     if not is_push:
         os.execvpe("pgbackrest", ["pgbackrest", *arguments], archive.own_repository().environment)
-    code = push(arguments, archive.push_environment())
+    code, name = push(arguments, archive.push_environment()), os.path.basename(arguments[-1])
+    if code == DIFFERS or name.endswith(".history"):
+        import inherited_wal
+
+        if not code:  # a promotion has written the file
+            inherited_wal.queue(archive.own_repository(), name)
+        elif inherited_wal.ends_timeline(name):
+            code = 0
     with contextlib.suppress(OSError):
         if code:
             with open(FAILED, "a") as file:

@@ -115,13 +115,48 @@ class Histories(unittest.TestCase):
         self.assertEqual(self.staged(), [1, 2, 3])
         self.assertEqual(self.staged("select subslotname from pg_subscription"), [None])
 
+    def commit_without_archiving(self, *rows):
+        """A standby, too, marks as archived what it has received. Returns the last segment."""
+        crash()
+        start("true")
+        for n in rows:
+            commit_segment(n)
+        [(segment,)] = sql("select pg_walfile_name(pg_current_wal_lsn() - 1)")
+        crash()
+        return segment
+
+    def test_new_primary_archives_what_its_predecessors_did_not(self):
+        commit_segment(1)
+        sql("alter system set wal_keep_size = '128MB'")
+        self.commit_without_archiving(2, 3)
+        fail_over("true")
+        commit_segment(4)
+        crash()
+        fail_over()
+        commit_segment(5)
+        crash()
+        self.assertFalse(restore.restore_backup(REQUEST, {}, quiet)["stopped_at_gap"])
+        self.assertEqual(self.staged(), [1, 2, 3, 4, 5])
+
+    def test_copies_of_a_timelines_last_segment_may_differ_after_its_switch(self):
+        def push_with_other_end(segment):
+            with open(path := f"{DATA}/pg_wal/{segment}", "r+b") as file:
+                file.seek(-5, os.SEEK_END)
+                file.write(b"stale")
+            open(f"{DATA}/pg_wal/archive_status/{segment}.ready", "w").close()
+            return subprocess.run([*PUSH.split()[:-1], path], cwd=DATA).returncode
+
+        sql("alter system set wal_keep_size = '128MB'")
+        last = self.commit_without_archiving(1, 2)
+        fail_over()
+        commit_segment(3)
+        crash()
+        self.assertEqual([push_with_other_end(last), push_with_other_end(f"{int(last, 16) - 1:024X}")], [0, 45])
+
     def test_diverged_survivor_and_archive_with_a_gap(self):
         sql("select pg_create_physical_replication_slot('s' || n) from generate_series(1, 11) n")
         commit_segment(1)
-        crash()
-        start("true")
-        commit_segment(2)
-        crash()
+        missing = self.commit_without_archiving(2)
         shutil.copytree(DATA, "/data/standby")
         start("true")
         sql("insert into public.t values (3)")
@@ -132,6 +167,8 @@ class Histories(unittest.TestCase):
         fail_over()
         commit_segment(4)
         crash()
+        for path in glob.glob(f"/tmp/repository/{GENERATION}/archive/db/*/*/{missing}-*"):
+            os.remove(path)
         shutil.copy(f"{DATA}/pg_wal/00000002.history", f"{RECOVERED}/pgdata/pg_wal")  # as its WAL receiver would
         self.assertTrue(restore.restore_backup(REQUEST, {}, quiet)["stopped_at_gap"])
         self.assertEqual(self.staged(), [1])
