@@ -240,14 +240,14 @@ SOAK_TIMEOUT ?= 30m
 RUN_SHARDS    = .ci/stages $(addprefix soak/,$(or $(SHARDS),$(shell .ci/soak --list $(1))))
 
 .PHONY: soak soak-stories soak-containers soak-versions
-soak: ## run the shards in .ci/stages.txt, at most 30 minutes each (race, journey and nats: 60; postgres-jobs: 70): SHARDS='recovery histories' (default: all, takes hours), SEEDS=5000, CHECKS=5000
+soak: ## run the shards in .ci/stages.txt, at most 30 minutes each (a few: 60 or 80): SHARDS='recovery histories' (default: all, takes hours), SEEDS=5000, CHECKS=5000
 	@$(call RUN_SHARDS)
 
 # The soak tests the newest Kubernetes, unless QUORATE_KUBERNETES=prebuilt selects conda-forge's.
 soak/%: export QUORATE_KUBERNETES ?= newest
 soak-stories soak-containers: export QUORATE_KUBERNETES ?= newest
 soak/race-%: SOAK_TIMEOUT = 60m
-soak/nats: SOAK_TIMEOUT = 60m
+soak/nats soak/manual-changes soak/manual-routine: SOAK_TIMEOUT = 60m
 soak/journey soak/postgres-jobs: SOAK_TIMEOUT = 80m
 soak/%:
 	@SEEDS='$(SEEDS)' CHECKS='$(CHECKS)' SOAK_TIMEOUT='$(SOAK_TIMEOUT)' .ci/soak '$*'

@@ -118,9 +118,8 @@ func TestScheduledBackups(t *testing.T) {
 	declare(backup, drill)
 	d := scheduled{admin}
 	t.Cleanup(d.removeSchedules)
+	d.applyAdministratorObjects()
 	for _, cluster := range clusterNames {
-		d.mustKubectl(cluster, "apply", "-f", d.writeScratchFile(d.expectExit(0, "rbac", "--mode", "schedules", "--cluster",
-			cluster).Stdout))
 		d.inJobs(cluster, "create", "secret", "generic", "store",
 			"--from-env-file="+d.writeScratchFile(strings.Join(store.env, "\n")+"-wrong"))
 	}
@@ -188,4 +187,12 @@ func TestScheduledBackups(t *testing.T) {
 
 func (d *etcdDeployment) loadUploaderImage(store objectStore) {
 	d.sandbox.mustRunSandboxCLI(d.t, "load-image", "--rootfs", store.rcloneRootFS(), "quorate.test/rclone:1.73", "/rclone")
+}
+
+// applyAdministratorObjects creates what the schedules need, and the mode apply may not create.
+func (d *etcdDeployment) applyAdministratorObjects() {
+	for _, cluster := range clusterNames {
+		objects := d.expectExit(0, "rbac", "--mode", "schedules", "--cluster", cluster).Stdout
+		d.mustKubectl(cluster, "apply", "-f", d.writeScratchFile(objects))
+	}
 }

@@ -94,6 +94,7 @@ func followFirstDeployment(t *testing.T, database string, nodes int) *etcdDeploy
 		}
 		if strings.HasPrefix(command, "quorate init") {
 			version = regexp.MustCompile(`image: quorate.test/quorate:(\S+)`).FindStringSubmatch(mustReadFile(t, d.topologyPath()))[1]
+			d.applyAdministratorObjects()
 			d.restrictNamespaces("apply", "probe", "sql")
 			user = d.withRoles("apply", "probe")
 		}
