@@ -24,7 +24,7 @@ def is_written(name: str) -> bool:
 
 
 def find_unarchived(repository: Repository, history_file: str) -> list[str]:
-    """Returns the complete segments of the earlier timelines that are in pg_wal, and follow a backup, but are not in the archive."""
+    """Returns the complete segments of the earlier timelines that are in pg_wal but not in the archive, from the oldest backup on."""
     history = read_history(f"{DATA}/pg_wal/{history_file}")
     backups, directory = repository.backups()
     if not backups or not history:
@@ -50,9 +50,10 @@ def queue(repository: Repository, history_file: str) -> None:
         print(f"Cannot look for WAL that the previous primary did not archive: {error}", file=sys.stderr)
 
 
-def ends_timeline(name: str) -> bool:
-    """A standby can be promoted after a segment switch, before it has received the padding. Its copy then differs, but not in a record."""
+def precedes_promotion(name: str) -> bool:
+    """Two members may archive such a segment. Their copies have the same records, but a standby that lost its connection after a segment
+    switch has stale bytes in place of the padding."""
     if len(name) != 24:
         return False
     timeline, number = parse_segment(name)
-    return any((timeline, number + 1 << SEGMENT_BITS) in read_history(path) for path in glob.glob(f"{DATA}/pg_wal/*.history"))
+    return any(number < dict(read_history(path)).get(timeline, 0) >> SEGMENT_BITS for path in glob.glob(f"{DATA}/pg_wal/*.history"))

@@ -44,9 +44,10 @@ def pgbackrest(*arguments: str) -> None:
     if code == DIFFERS or name.endswith(".history"):
         import inherited_wal
 
-        if not code:  # a promotion has written the file
+        if not code:  # it is the first push after a promotion
             inherited_wal.queue(archive.own_repository(), name)
-        elif inherited_wal.ends_timeline(name):
+        elif inherited_wal.precedes_promotion(name):
+            print(f"Keeping the archive's copy of WAL segment {name}, which another member has archived.", flush=True)
             code = 0
     with contextlib.suppress(OSError):
         if code:

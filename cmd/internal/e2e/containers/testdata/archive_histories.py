@@ -138,7 +138,7 @@ class Histories(unittest.TestCase):
         self.assertFalse(restore.restore_backup(REQUEST, {}, quiet)["stopped_at_gap"])
         self.assertEqual(self.staged(), [1, 2, 3, 4, 5])
 
-    def test_copies_of_a_timelines_last_segment_may_differ_after_its_switch(self):
+    def test_only_copies_of_an_earlier_timelines_segment_may_differ(self):
         def push_with_other_end(segment):
             with open(path := f"{DATA}/pg_wal/{segment}", "r+b") as file:
                 file.seek(-5, os.SEEK_END)
@@ -150,8 +150,9 @@ class Histories(unittest.TestCase):
         last = self.commit_without_archiving(1, 2)
         fail_over()
         commit_segment(3)
+        [(own,)] = sql("select pg_walfile_name(pg_current_wal_lsn() - 1)")
         crash()
-        self.assertEqual([push_with_other_end(last), push_with_other_end(f"{int(last, 16) - 1:024X}")], [0, 45])
+        self.assertEqual([push_with_other_end(segment) for segment in (f"{int(last, 16) - 1:024X}", last, own)], [0, 0, 45])
 
     def test_diverged_survivor_and_archive_with_a_gap(self):
         sql("select pg_create_physical_replication_slot('s' || n) from generate_series(1, 11) n")
