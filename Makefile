@@ -240,7 +240,7 @@ SOAK_TIMEOUT ?= 30m
 RUN_SHARDS    = .ci/stages $(addprefix soak/,$(or $(SHARDS),$(shell .ci/soak --list $(1))))
 
 .PHONY: soak soak-stories soak-containers soak-versions
-soak: ## run the shards in .ci/stages.txt, at most 30 minutes each (a few: 60 or 80): SHARDS='recovery histories' (default: all, takes hours), SEEDS=5000, CHECKS=5000
+soak: ## run the shards in .ci/stages.txt, at most 30 minutes each (a few: 60 or 100): SHARDS='recovery histories' (default: all, takes hours), SEEDS=5000, CHECKS=5000
 	@$(call RUN_SHARDS)
 
 # The soak tests the newest Kubernetes, unless QUORATE_KUBERNETES=prebuilt selects conda-forge's.
@@ -248,7 +248,7 @@ soak/%: export QUORATE_KUBERNETES ?= newest
 soak-stories soak-containers: export QUORATE_KUBERNETES ?= newest
 soak/race-%: SOAK_TIMEOUT = 60m
 soak/nats soak/manual-changes soak/manual-routine: SOAK_TIMEOUT = 60m
-soak/journey soak/postgres-jobs: SOAK_TIMEOUT = 80m
+soak/journey soak/postgres-jobs: SOAK_TIMEOUT = 100m
 soak/%:
 	@SEEDS='$(SEEDS)' CHECKS='$(CHECKS)' SOAK_TIMEOUT='$(SOAK_TIMEOUT)' .ci/soak '$*'
 

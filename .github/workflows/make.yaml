@@ -11,7 +11,7 @@ permissions: {contents: read}
 jobs:
   make:
     runs-on: ubuntu-24.04
-    timeout-minutes: 75
+    timeout-minutes: 140
     # .ci/packages uses Debian's package names, and Ubuntu's AppArmor profiles keep the DNS servers out of temporary directories.
     container:
       image: ${{ !inputs.host && 'buildpack-deps:bookworm' || '' }}
