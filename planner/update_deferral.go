@@ -33,6 +33,15 @@ func (ps *planState) upgradeRestartEvidence() []evidence.Kind {
 		onlyIf(ps.enablesDataChecks(), evidence.Hashes))
 }
 
+// FailedUpgradeRestartQueries returns the failed queries for which the plan may have deferred an upgrade restart.
+func FailedUpgradeRestartQueries(in Input, plan *Plan) []evidence.Kind {
+	if !slices.ContainsFunc(plan.Held, func(h DeferredStep) bool { return h.Until == upgradeRestartCondition }) {
+		return nil
+	}
+	return lists.Filter([]evidence.Kind{evidence.Health, evidence.Archive, evidence.Imports, evidence.Configuration, evidence.Hashes},
+		func(kind evidence.Kind) bool { return in.Evidence[kind].Status == evidence.Failed })
+}
+
 // upgradeRestartObstacle returns why an upgrade restart must be deferred, or "". A query that has not run, or that the plan's role may not
 // run, is left to the engine, which plans again under the lock.
 func (ps *planState) upgradeRestartObstacle() string {

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/kustomize/scripts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/dbimport"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 
@@ -106,6 +107,15 @@ func TestMembersRestartForFixes(t *testing.T) {
 			assert.DeepEqual(f.t, disruptions(planner.Build(in)), []string{
 				"restart-server east/bank-0", "restart-pod north/bank-0", "restart-pod west/bank-0", "restart-pod east/bank-0",
 			})
+		},
+		"after a query has failed once": func(f *testSimulator) {
+			f.installWithLeader(w.withoutFixes())
+			for _, kind := range []evidence.Kind{evidence.Health, evidence.Imports, evidence.Configuration} {
+				in := f.observeInput(w, "slow")
+				in.Evidence = in.Evidence.With(kind, evidence.Result{Status: evidence.Failed, Cause: "timed out"})
+				assert.Check(f.t, len(planner.Build(in).Held) > 0, kind)
+				assert.DeepEqual(f.t, disruptions(f.prepareWithEvidence(in, "retried", planner.Build).plan), restartsForFixes)
+			}
 		},
 		"a read-only plan shows them": func(f *testSimulator) {
 			f.installWithLeader(w.withoutFixes())

@@ -105,7 +105,7 @@ func (c Collector) Plan(ctx context.Context, in planner.Input, build func(planne
 		plan := build(in)
 		missing := planner.MissingEvidence(in, plan)
 		queries := lists.Difference(missing, []evidence.Kind{evidence.WriteDryRuns})
-		switch failed := lists.Difference(failedQueries(plan), retried); {
+		switch failed := lists.Difference(failedQueries(in, plan), retried); {
 		case len(queries) > 0:
 			in = c.Collect(ctx, in, plan, queries...)
 		case len(failed) > 0 && ctx.Err() == nil:
@@ -129,8 +129,8 @@ func (c Collector) withProfileTimeouts() Collector {
 }
 
 // failedQueries returns the queries because of which the plan defers steps.
-func failedQueries(plan *planner.Plan) []evidence.Kind {
-	var out []evidence.Kind
+func failedQueries(in planner.Input, plan *planner.Plan) []evidence.Kind {
+	out := planner.FailedUpgradeRestartQueries(in, plan)
 	for _, u := range plan.Unknown {
 		if u.Defers && u.Evidence != evidence.StateKeys {
 			out = append(out, u.Evidence)
