@@ -63,7 +63,7 @@ type RunConfig struct {
 	// IsContinuedManually means that the caller does not build that plan automatically. The run then keeps waiting, and reports that
 	// re-running the command would continue.
 	IsContinuedManually bool
-	// CheckTestWrite, if set, fails until the database has acknowledged one of a drill's test writes. A full restart waits for that.
+	// CheckTestWrite, if set, fails until the database has acknowledged one of a drill's test writes. The drill waits for that.
 	CheckTestWrite func() error
 	// Owner, if set, stops the run unless the deployment belongs to this Terraform state once the lock is held.
 	Owner *ownership.Claim

@@ -108,7 +108,11 @@ func (x *planExecution) runStep(ctx context.Context, s planner.Step) error {
 	x.emitEvent(x.newStepEvent(EventStepStart, s, s.Summary))
 	x.history.recordStepStart(ctx, s)
 	base := stepBase{run: x, step: s}
-	if err = base.recheckBeforeIrreversibleStep(ctx); err == nil {
+	err = base.awaitTestWrite(ctx)
+	if err == nil {
+		err = base.recheckBeforeIrreversibleStep(ctx)
+	}
+	if err == nil {
 		err = a.performStep(ctx)
 	}
 	base.settlePermit()

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quorate.dev/quorate/internal/texts"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/regions"
 )
@@ -124,6 +125,23 @@ func (x *planExecution) endStoppedDrill(ctx context.Context) string {
 	}
 	return "the injected failure was reverted, so the affected replicas recover automatically. Follow them with `quorate status " +
 		"--watch`, then " + next
+}
+
+// awaitTestWrite holds a drill until the database has acknowledged a test write. Without one, it would cause a real failure and be
+// inconclusive. The health check goes first, because it explains an unavailable database better.
+func (b stepBase) awaitTestWrite(ctx context.Context) error {
+	if b.run.CheckTestWrite == nil || b.step.Traits().IsHealthCheck || b.run.CheckTestWrite() == nil {
+		return nil
+	}
+	return b.waiter().pollUntil(ctx, waitSpec{
+		clusters: b.run.activeClusters(), timeout: b.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
+		pending: func(context.Context, clusterSnapshot) (missing []string, _ error) {
+			if err := b.run.CheckTestWrite(); err != nil {
+				missing = []string{"the database to acknowledge a test write (" + texts.SafeLine(err.Error()) + ")"}
+			}
+			return missing, nil
+		},
+	})
 }
 
 // injectFaultStep injects a failure and keeps it in place for the drill's duration.

@@ -86,16 +86,11 @@ func (s deleteAllPodsStep) recheckAfterBlocking(ctx context.Context) (seen clust
 	return seen, err
 }
 
-// waitUntilSafe also waits for the database ID and for a test write, because the drill could verify nothing without them.
+// waitUntilSafe also waits for the database ID, because the drill could not verify the restart without it.
 func (s deleteAllPodsStep) waitUntilSafe(ctx context.Context) (seen clusterSnapshot, databaseID string, err error) {
 	err = s.waiter().pollUntil(ctx, waitSpec{
 		clusters: s.run.activeClusters(), timeout: s.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(ctx context.Context, _ clusterSnapshot) (missing []string, err error) {
-			if s.run.CheckTestWrite != nil {
-				if err := s.run.CheckTestWrite(); err != nil {
-					return []string{"the database to acknowledge a test write (" + texts.SafeLine(err.Error()) + ")"}, nil
-				}
-			}
 			if seen, missing, err = s.checkPreconditions(ctx); err != nil || len(missing) > 0 {
 				return missing, err
 			}

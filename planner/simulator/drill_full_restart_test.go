@@ -268,7 +268,7 @@ func TestFullRestartChecksForLostWrites(t *testing.T) {
 				f.installWithPVCs(threeMemberEtcd())
 				c := f.prepareFullRestart(threeMemberEtcd(), "drill")
 				store := &testWriteStore{f, c.work.Profile.Hooks.WriteAudit, map[string]bool{}, test.readOnly, 0}
-				auditor := &writeaudit.Auditor{Hooks: store.hooks, Exec: store.execHook, Progress: io.Discard, RetryPreparation: true}
+				auditor := &writeaudit.Auditor{Hooks: store.hooks, Exec: store.execHook, Progress: io.Discard}
 				c.work.CheckTestWrite = auditor.CheckAcknowledged
 				var result drill.Measurements
 				c.onEvent = func(e rollout.Event) {

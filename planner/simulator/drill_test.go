@@ -47,6 +47,31 @@ func (f *Simulator) advanceTime(t *testing.T, d time.Duration) {
 	f.clock.Run(func() { f.clock.Wait(t.Context(), nil, d) })
 }
 
+func TestDrillDisruptsNothingBeforeTestWrite(t *testing.T) {
+	t.Parallel()
+	for _, d := range []planner.Drill{{Fault: planner.FaultStop}, {Fault: planner.FaultRestart}, {Evacuates: "r-east"}} {
+		for delay, finishes := range map[time.Duration]bool{2 * time.Minute: true, 24 * time.Hour: false} {
+			runSimulation(t, defaultOptions(), func(f *testSimulator) {
+				in := f.observeInput(installCockroach(f), "drill")
+				d.Replicas, d.Duration = replicasInRegion(in, "r-east"), time.Minute
+				c := f.prepareWithEvidence(in, "drill", func(in planner.Input) *planner.Plan { return planner.BuildDrill(in, d) })
+				acknowledged := time.Now().Add(delay)
+				c.work.CheckTestWrite = func() error {
+					if time.Now().Before(acknowledged) {
+						return context.DeadlineExceeded
+					}
+					return nil
+				}
+				assert.Equal(f.t, c.executePlan() == nil, finishes, "%+v", d)
+				for _, e := range c.events {
+					hasActed := e.Type == rollout.EventFault || e.Type == rollout.EventStepDone && e.Step != "gate"
+					assert.Check(f.t, !hasActed || !e.Time.Before(acknowledged), "%+v", e)
+				}
+			})
+		}
+	}
+}
+
 // A drill injects the specified fault for the specified duration, and then reverts it.
 func TestDrillInjectsAndRevertsFault(t *testing.T) {
 	t.Parallel()

@@ -261,9 +261,7 @@ func findLimitedDrillTarget(t *regions.Topology, name string, o drillOptions) (s
 func newWriteAuditor(w *session.Clusters, loss simulator.Failure, o drillOptions) *writeaudit.Auditor {
 	for _, r := range w.Topology.MemberReplicas() {
 		if o.write && w.DrillDatabase().SupportsWriteAudit() && (o.fullRestart || !slices.Contains(loss.Replicas, r.ID)) {
-			auditor := w.DrillDatabase().NewWriteAuditor(r.ID)
-			auditor.RetryPreparation = o.fullRestart
-			return auditor
+			return w.DrillDatabase().NewWriteAuditor(r.ID)
 		}
 	}
 	return nil

@@ -104,9 +104,7 @@ func TestRetriedAuditCommandsDoNotAccumulateInReplica(t *testing.T) {
 			defer cancel()
 			locked := make(chan struct{})
 			close(locked)
-			auditor := d.NewWriteAuditor(regions.ReplicaID{})
-			auditor.RetryPreparation = true
-			assert.Assert(t, auditor.Run(ctx, locked).Unread != "")
+			assert.Assert(t, d.NewWriteAuditor(regions.ReplicaID{}).Run(ctx, locked).Unread != "")
 			synctest.Wait()
 			replica.waitForProcesses()
 			assert.Equal(t, replica.peak, 2)

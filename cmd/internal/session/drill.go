@@ -2,7 +2,6 @@ package session
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -74,10 +73,10 @@ func (d *DrillMeasurement) startProbes(ctx context.Context, plan *planner.Plan,
 	}
 }
 
-// checkTestWrite fails until the database has acknowledged one of the drill's test writes.
+// checkTestWrite fails while a drill makes test writes, and the database has acknowledged none.
 func (d *DrillMeasurement) checkTestWrite() error {
 	if d == nil || d.Auditor == nil {
-		return errors.New("the drill makes no test writes")
+		return nil
 	}
 	return d.Auditor.CheckAcknowledged()
 }

@@ -23,8 +23,6 @@ type Auditor struct {
 	// drill.ProbeSkippedError if the hook could not run. The auditor makes one call at a time.
 	Exec     func(ctx context.Context, hook profiles.Hook, argument string) (string, error)
 	Progress io.Writer
-	// RetryPreparation is for a drill that waits for the first acknowledged write. Any other drill could miss its failure while retrying.
-	RetryPreparation bool
 
 	attempts []drill.Sample
 
@@ -54,7 +52,7 @@ func (a *Auditor) Run(ctx context.Context, locked <-chan struct{}) *drill.WriteA
 	for err := a.prepareDatabase(ctx); err != nil; err = a.prepareDatabase(ctx) {
 		err = fmt.Errorf("could not prepare the database for test writes: %w", err)
 		a.recordResult(0, err)
-		if !a.RetryPreparation || !waitToRetry(ctx) {
+		if !waitToRetry(ctx) {
 			return &drill.WriteAudit{Unread: err.Error()}
 		}
 	}
