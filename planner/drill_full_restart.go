@@ -60,6 +60,13 @@ func (r Drill) refuseUnsafeFullRestart(ps *planState, b *planBuilder) {
 			Hint: hintOutage,
 		})
 	}
+	if hooks := ps.Profile.Hooks; hooks.WriteAudit == nil || hooks.ClusterID == nil {
+		b.addRefusal(Refusal{
+			Code: "full-restart-unsupported", Message: "the profile cannot verify that the data survives a full restart",
+			Hint: "the profile must define hooks.writeAudit and hooks.clusterID. To restart one replica at a time instead, run `quorate " +
+				"restart`",
+		})
+	}
 	if !ps.stage.IsInstalled() || ps.hasUnavailableCluster() {
 		return
 	}

@@ -96,6 +96,8 @@ func TestFullRestartRefusals(t *testing.T) {
 	}{
 		"healthy":             {func(*fullRestartCase) {}, ""},
 		"outage not accepted": {func(c *fullRestartCase) { c.drill.Unavailable = false }, "drill-outage"},
+		"no test writes":      {func(c *fullRestartCase) { c.in.Profile.Hooks.WriteAudit = nil }, "full-restart-unsupported"},
+		"no database ID":      {func(c *fullRestartCase) { c.in.Profile.Hooks.ClusterID = nil }, "full-restart-unsupported"},
 
 		"old backup":         {func(c *fullRestartCase) { c.in.Backup.Finished = c.in.Now.Add(-25 * time.Hour) }, "no-backup"},
 		"backup not queried": {func(c *fullRestartCase) { c.in.Backup = planner.Backup{} }, "no-backup"},
@@ -195,7 +197,7 @@ func TestFullRestartRequiresDataOnPVCs(t *testing.T) {
 			c.assertRefusals("data-volume-unknown")
 		})
 	}
-	newFullRestartCase(t, "generic").assertRefusals("data-volume-unknown")
+	newFullRestartCase(t, "generic").assertRefusals("data-volume-unknown", "full-restart-unsupported")
 
 	c := newFullRestartCase(t, "etcd")
 	c.setPodSpec(fromSettings+dataMount, "")

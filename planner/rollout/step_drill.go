@@ -133,7 +133,7 @@ func (b stepBase) awaitTestWrite(ctx context.Context) error {
 	if b.run.CheckTestWrite == nil || b.step.Traits().IsHealthCheck || b.run.CheckTestWrite() == nil {
 		return nil
 	}
-	return b.waiter().pollUntil(ctx, waitSpec{
+	err := b.waiter().pollUntil(ctx, waitSpec{
 		clusters: b.run.activeClusters(), timeout: b.waitTimeout(), pollInterval: guardPollInterval, interruptible: true,
 		pending: func(context.Context, clusterSnapshot) (missing []string, _ error) {
 			if err := b.run.CheckTestWrite(); err != nil {
@@ -142,6 +142,11 @@ func (b stepBase) awaitTestWrite(ctx context.Context) error {
 			return missing, nil
 		},
 	})
+	if errors.As(err, new(waitTimeoutError)) {
+		return hintedError{err, "no failure was injected. Fix the cause shown above or pass --write=false, then re-run the drill. To " +
+			"give up instead, run `quorate apply`, which completes the pending health check"}
+	}
+	return err
 }
 
 // injectFaultStep injects a failure and keeps it in place for the drill's duration.

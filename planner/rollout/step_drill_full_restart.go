@@ -104,9 +104,6 @@ func (s deleteAllPodsStep) waitUntilSafe(ctx context.Context) (seen clusterSnaps
 }
 
 func (s deleteAllPodsStep) queryDatabaseID(ctx context.Context, v clusterSnapshot) (id string, missing []string, err error) {
-	if s.run.Profile.Hooks.ClusterID == nil {
-		return "", nil, fmt.Errorf("profile %q has no command that reports the database ID", s.run.Profile.Name)
-	}
 	recorded, err := recordedClusterID(v)
 	if err != nil {
 		return "", nil, err
