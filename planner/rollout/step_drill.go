@@ -127,8 +127,8 @@ func (x *planExecution) endStoppedDrill(ctx context.Context) string {
 		"--watch`, then " + next
 }
 
-// awaitTestWrite holds a drill until the database has acknowledged a test write. Without one, it would cause a real failure and be
-// inconclusive. The health check goes first, because it explains an unavailable database better.
+// awaitTestWrite waits until the database acknowledges a test write; otherwise the drill would inject a failure and be inconclusive. Health
+// checks skip this wait, because their errors describe an unavailable database better.
 func (b stepBase) awaitTestWrite(ctx context.Context) error {
 	if b.run.CheckTestWrite == nil || b.step.Traits().IsHealthCheck || b.run.CheckTestWrite() == nil {
 		return nil
@@ -143,8 +143,8 @@ func (b stepBase) awaitTestWrite(ctx context.Context) error {
 		},
 	})
 	if errors.As(err, new(waitTimeoutError)) {
-		return hintedError{err, "no failure was injected. Fix the cause shown above or pass --write=false, then re-run the drill. To " +
-			"give up instead, run `quorate apply`, which completes the pending health check"}
+		return hintedError{err, "no failure was injected. Fix the cause shown above or pass --write=false, then re-run the drill. If you " +
+			"do not re-run it, run `quorate apply` to complete the pending health check"}
 	}
 	return err
 }

@@ -73,7 +73,7 @@ func (d *DrillMeasurement) startProbes(ctx context.Context, plan *planner.Plan,
 	}
 }
 
-// checkTestWrite fails while a drill makes test writes, and the database has acknowledged none.
+// checkTestWrite returns an error until the database acknowledges a test write. It returns nil if the run makes no test writes.
 func (d *DrillMeasurement) checkTestWrite() error {
 	if d == nil || d.Auditor == nil {
 		return nil

@@ -124,9 +124,13 @@ func (j *journey) takeOver(dir string) {
 
 const (
 	journeyAccounts = "logicalReplication: enabled\n  databases: [{name: shop, owner: shop}]\n  roles: [{name: shop}]"
-	// runSchedules starts the Jobs, because none is due for two hours.
+	// runSchedules starts the Jobs, because none is due for two hours. The monitors refresh less often, because their commands in the
+	// replicas would saturate a machine with two slow cores.
 	journeySchedules = `
   monitor: {}
+  patches:
+    - target: {kind: Deployment, name: quorate-monitor}
+      patch: '- {op: add, path: /spec/template/spec/containers/0/args/-, value: --refresh-interval=2m}'
   schedules:
     renewal: {cron: "0 %d/6 * * *"}
     backup: {cron: "10 %d * * *"}
@@ -285,6 +289,9 @@ func (j *journey) runSchedules() {
 func (j *journey) restoreIntoNewDeployment(rows []string) {
 	j.t.Log("== a restore into a new deployment")
 	j.archiveNow()
+	for _, cluster := range j.clusters() { // the second deployment needs the CPU time of their health checks
+		j.mustKubectl(cluster, "scale", "deployment", "journey-proxy", "--replicas=0")
+	}
 	restored := asPostgres(newEtcdDeploymentIn(j.t, j.sandbox, "restored"))
 	restored.writeTopology(func(s *topologySettings) { s.CPU, s.Storage, s.ExtraSpec = "100m", "2Gi", journeyAccounts })
 	restored.useRepository(j.store, "uploader")
