@@ -59,7 +59,7 @@ func reconcileAccounts(ps *planState, b *planBuilder) {
 		b.chainStep(accountsStep("they could not be compared yet, so the step only creates what is missing", true))
 	case result.Status == evidence.Failed, result.Status == evidence.Forbidden && len(ps.QueriesSkippedIn) > 0:
 		b.deferStepUntil(accountsStep("", false), "they could not be compared with the topology: "+texts.SafeLine(result.Cause),
-			"the leader can be queried")
+			leaderQueryCondition)
 	case result.Status == evidence.Forbidden && ps.Evidence.IsKnown(evidence.Configuration): // the role is meant to apply
 		b.deferStepUntil(accountsStep("", false), texts.SafeLine(result.Cause),
 			"you have the permissions that `quorate rbac --mode apply` prints for this topology")

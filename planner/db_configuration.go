@@ -45,7 +45,7 @@ func applyConfiguration(ps *planState, b *planBuilder) {
 	switch {
 	case result.Status == evidence.Failed, result.Status == evidence.Forbidden && len(ps.QueriesSkippedIn) > 0:
 		b.deferStepUntil(configuredStep(), "the configuration could not be compared with the topology: "+texts.SafeLine(result.Cause),
-			"the running replicas can be queried")
+			replicaQueryCondition)
 	case result.Status == evidence.Forbidden:
 		b.addNote(noteConfigurationNotCompared)
 	}

@@ -33,13 +33,21 @@ func (ps *planState) upgradeRestartEvidence() []evidence.Kind {
 		onlyIf(ps.enablesDataChecks(), evidence.Hashes))
 }
 
-// FailedUpgradeRestartQueries returns the failed queries for which the plan may have deferred an upgrade restart.
-func FailedUpgradeRestartQueries(in Input, plan *Plan) []evidence.Kind {
-	if !slices.ContainsFunc(plan.Held, func(h DeferredStep) bool { return h.Until == upgradeRestartCondition }) {
-		return nil
+// The conditions of steps that a failed comparison defers.
+const (
+	leaderQueryCondition  = "the leader can be queried"
+	replicaQueryCondition = "the running replicas can be queried"
+)
+
+// FailedQueriesOfDeferredSteps returns the failed queries for which the plan may have deferred a step, apart from those in Plan.Unknown.
+func FailedQueriesOfDeferredSteps(in Input, plan *Plan) []evidence.Kind {
+	queriesOf := map[string][]evidence.Kind{
+		upgradeRestartCondition: {evidence.Health, evidence.Archive, evidence.Imports, evidence.Configuration, evidence.Hashes},
+		leaderQueryCondition:    {evidence.Accounts},
+		replicaQueryCondition:   {evidence.Configuration},
 	}
-	return lists.Filter([]evidence.Kind{evidence.Health, evidence.Archive, evidence.Imports, evidence.Configuration, evidence.Hashes},
-		func(kind evidence.Kind) bool { return in.Evidence[kind].Status == evidence.Failed })
+	queries := lists.FlatMap(plan.Held, func(h DeferredStep) []evidence.Kind { return queriesOf[h.Until] })
+	return lists.Filter(queries, func(kind evidence.Kind) bool { return in.Evidence[kind].Status == evidence.Failed })
 }
 
 // upgradeRestartObstacle returns why an upgrade restart must be deferred, or "". A query that has not run, or that the plan's role may not

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/lists"
 	"quorate.dev/quorate/planner"
 	"quorate.dev/quorate/planner/database/accounts"
+	"quorate.dev/quorate/planner/safety/evidence"
 	"quorate.dev/quorate/regions"
 )
 
@@ -87,6 +88,16 @@ func TestDeclaredPasswords(t *testing.T) {
 				assert.Equal(f.t, apply(f, w, ""), first)
 			}
 			f.assertNoRestartsExcept()
+		},
+		"a comparison that fails once defers nothing": func(f *testSimulator) {
+			apply(f, w, "")
+			for _, kind := range []evidence.Kind{evidence.Accounts, evidence.Configuration} {
+				in := f.observeInput(w, "slow")
+				in.Evidence = in.Evidence.With(kind, evidence.Result{Status: evidence.Failed, Cause: "timed out"})
+				assert.Check(f.t, len(planner.Build(in).Held) > 0, kind)
+				plan := f.prepareWithEvidence(in, "retried", planner.Build).plan
+				assert.Check(f.t, plan.Empty() && len(plan.Held) == 0, "%s: %+v", kind, plan.Held)
+			}
 		},
 		"a restored or changed password is set again, and a lost one is replaced": func(f *testSimulator) {
 			first := apply(f, w, "")

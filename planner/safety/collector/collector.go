@@ -130,7 +130,7 @@ func (c Collector) withProfileTimeouts() Collector {
 
 // failedQueries returns the queries because of which the plan defers steps.
 func failedQueries(in planner.Input, plan *planner.Plan) []evidence.Kind {
-	out := planner.FailedUpgradeRestartQueries(in, plan)
+	out := planner.FailedQueriesOfDeferredSteps(in, plan)
 	for _, u := range plan.Unknown {
 		if u.Defers && u.Evidence != evidence.StateKeys {
 			out = append(out, u.Evidence)
