@@ -37,6 +37,15 @@ func (i *invariantChecker) downInBatchOf(id regions.ReplicaID) []regions.Replica
 	})
 }
 
+// releasedBefore returns the replicas that the controller has replaced before id because of the same write. They count as one batch even if
+// they are ready again: when a run dies, the controller replaces the released pods one at a time.
+func (i *invariantChecker) releasedBefore(id regions.ReplicaID, cause string) []regions.ReplicaID {
+	if position := slices.Index(i.released, id); position > 0 && cause == "update" {
+		return i.released[:position]
+	}
+	return nil
+}
+
 // mayJoinTogether reports whether a step adds a wave of replicas that changes no quorum.
 func (r *simulatedRun) mayJoinTogether(step planner.Step) bool {
 	rules, members := r.sim.fakeDB.replication().Rules, len(r.sim.database.members.currentMembers())

@@ -25,6 +25,7 @@ type invariantChecker struct {
 	maxDown            int // the most replicas that were down at once
 	hasHealthCheck     bool
 	batch              []regions.ReplicaID // the targets of the latest disruptive write's step
+	released           []regions.ReplicaID // the replicas that the latest partition released, highest first
 	skipsHealthCheck   map[string]bool     // by run: the user has confirmed that no replica can pass it
 	restartingReader   struct {            // the read replica that a run took down last
 		id  regions.ReplicaID
@@ -103,7 +104,7 @@ func (i *invariantChecker) checkPodTakedown(p *fakePod, cause string) {
 		return
 	}
 	i.checkDisruptionBudget(p)
-	mates := i.downInBatchOf(p.id)
+	mates := slices.Concat(i.downInBatchOf(p.id), i.releasedBefore(p.id, cause))
 	// An external disruption after the decision may delay the controller, but does not stop it.
 	if i.lastExternalChange.Before(p.lastWritten.Add(-2 * time.Second)) {
 		under := lists.Difference(slices.DeleteFunc(i.sim.database.underReplicatingAt(i.sim.now()), i.isLostOrEvacuated), mates)

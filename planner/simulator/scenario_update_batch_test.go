@@ -251,6 +251,39 @@ func TestPartitionedBatchIsWithdrawnIfAnotherReplicaFails(t *testing.T) {
 	})
 }
 
+// The StatefulSet controller restarts the rest of the batch, one replica at a time, and nothing else.
+func TestBatchOfAKilledRunFinishesWithoutLosingQuorum(t *testing.T) {
+	t.Parallel()
+	opts := defaultOptions()
+	opts.maxUnavailableGateOff = true
+	for _, losesAnother := range []bool{false, true} {
+		runSimulation(t, opts, func(f *testSimulator) {
+			f.mustApply(sevenMemberEtcd(etcdImageV1, regions.FailureNode), "install")
+			next := sevenMemberEtcd(etcdImageV2, regions.FailureNode)
+			c, restarted := f.prepareApply(next, "killed"), 0
+			c.fault = func(op string, _ int) writeFault {
+				if intent, _ := c.lastIntent("west"); op != "set-rollout" || !c.steps[intent.Step].IsBatch() {
+					return noFault
+				}
+				restarted = len(f.disruptionOrder)
+				return faultCrashAfterWrite
+			}
+			f.mutateLocked(f.startTrackingAvailability)
+			assert.Assert(f.t, c.executePlan() != nil && c.crashed)
+			if losesAnother {
+				f.mutateLocked(func() {
+					p := f.clusters["north"].sortedPods()[0]
+					p.terminatePod(p, "hand")
+				})
+			}
+			time.Sleep(10 * time.Minute)
+			f.readLocked(func() { assert.DeepEqual(f.t, f.disruptionOrder[restarted:], f.batch) })
+			f.mustApply(next, "resumed")
+			assert.Equal(f.t, f.totalDowntime(), time.Duration(0), f.logTail())
+		})
+	}
+}
+
 // The groups were judged without that failure, and the count of all replicas would allow it.
 func TestBatchWaitsIfAnotherReplicaFailsBeforeTheFinalRead(t *testing.T) {
 	t.Parallel()

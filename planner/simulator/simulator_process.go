@@ -321,7 +321,11 @@ func (p statefulSetsPort) SwitchToOnDelete(ctx context.Context, cluster, pool, v
 // checkRolloutChange checks the invariants of a write of the replica count and partition.
 func (r *simulatedRun) checkRolloutChange(s *fakeStatefulSet, op string, replicas, partition int) {
 	cluster, adds := s.fakeCluster.name, replicas > s.spec.replicas
-	r.checkDisruptionDecision(cluster, op, r.replicasUnpinnedBy(s, partition))
+	released := r.replicasUnpinnedBy(s, partition)
+	r.checkDisruptionDecision(cluster, op, released)
+	if len(released) > 0 {
+		r.sim.released = released
+	}
 	if adds {
 		r.checkDNSServersReady(op)
 		s.checkHasCertificates(op)
