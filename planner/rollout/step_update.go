@@ -177,10 +177,14 @@ func (u updateReplicaStep) deleteStuckPod(ctx context.Context) error {
 		return err
 	}
 	state := fresh.states[u.step.Cluster]
+	sts := planner.FindStatefulSet(state, u.targetReplica().Pool)
 	if err := u.refuseVolumeLoss(fresh, u.step.Payload.Targets); err != nil {
-		return err
+		if sts.OnDelete {
+			return err
+		}
+		return u.withdrawUpdate(ctx, err) // the controller could still replace the pod
 	}
-	if err := u.run.checkTemplateUnchanged(u.step.Cluster, planner.FindStatefulSet(state, u.targetReplica().Pool)); err != nil {
+	if err := u.run.checkTemplateUnchanged(u.step.Cluster, sts); err != nil {
 		return err
 	}
 	return u.statefulSetClient().deletePod(ctx, *planner.FindPod(state, u.targetReplica()))

@@ -118,7 +118,8 @@ func (u updateReplicaStep) requireUnchangedAddresses(ctx context.Context, seen c
 }
 
 // deleteReleasedPods restarts a batch that the partition has released. Without a feature gate, the controller would replace one pod at a
-// time. If another replica has failed by the time that the controller has observed the partition, it withdraws the remaining updates.
+// time. If another replica has failed, or a volume is at risk, once the controller has observed the partition, it withdraws the remaining
+// updates.
 func (u updateReplicaStep) deleteReleasedPods(ctx context.Context) error {
 	return u.statefulSetClient().retryOnFreshStatefulSet(ctx, u.step.Payload.Pool, func(ctx context.Context, own clusterSnapshot,
 		sts *regions.StatefulSetState,
@@ -135,13 +136,14 @@ func (u updateReplicaStep) deleteReleasedPods(ctx context.Context) error {
 		for _, id := range u.step.Disrupts {
 			delete(others, id)
 		}
-		if err == nil && len(others) == 0 && sts.Partition <= outdated[len(outdated)-1].Ordinal {
+		isSafe := err == nil && len(others) == 0 && u.refuseVolumeLoss(seen, outdated) == nil
+		if isSafe && sts.Partition <= outdated[len(outdated)-1].Ordinal {
 			return u.deleteOutdatedPods(ctx, seen)
 		}
 		if err := u.statefulSetClient().setReplicasAndPartition(ctx, own, sts, sts.Replicas, outdated[0].Ordinal+1); err != nil {
 			return err
 		}
-		return fmt.Errorf("%w, because another replica or a cluster has failed", errUpdateWithdrawn)
+		return fmt.Errorf("%w, because another replica or a cluster has failed, or a volume is at risk", errUpdateWithdrawn)
 	})
 }
 

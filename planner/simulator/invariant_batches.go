@@ -37,8 +37,8 @@ func (i *invariantChecker) downInBatchOf(id regions.ReplicaID) []regions.Replica
 	})
 }
 
-// releasedBefore returns the replicas that the controller has replaced before id because of the same write. They count as one batch even if
-// they are ready again: when a run dies, the controller replaces the released pods one at a time.
+// releasedBefore returns the higher ordinals that the same write released. They share a batch with id even if they are ready again: when a
+// run dies, the controller replaces the released pods one at a time.
 func (i *invariantChecker) releasedBefore(id regions.ReplicaID, cause string) []regions.ReplicaID {
 	if position := slices.Index(i.released, id); position > 0 && cause == "update" {
 		return i.released[:position]

@@ -52,6 +52,17 @@ func TestStuckPodIsCheckedAgainBeforeDeletion(t *testing.T) {
 			})
 		}
 	}
+	t.Run("its PVC has been deleted", func(t *testing.T) {
+		runSimulation(t, opts, func(f *testSimulator) {
+			w := threeMemberEtcd()
+			f.installWithLeader(w)
+			f.sickenUntilUpdated(w, sickReplicas{west0: unreadyButServing})
+			assert.Check(t, !f.updateStuckPod(w, west0, func() { f.clusters["west"].deletePVCManually(west0, reclaimPolicyDelete) }))
+			f.readLocked(func() {
+				assert.Equal(t, f.clusters["west"].statefulSets["bank"].spec.partition, 1, "the pod is pinned again")
+			})
+		})
+	})
 	t.Run("it has become the leader", func(t *testing.T) {
 		runSimulation(t, opts, func(f *testSimulator) {
 			var successor regions.ReplicaID

@@ -251,12 +251,32 @@ func TestPartitionedBatchIsWithdrawnIfAnotherReplicaFails(t *testing.T) {
 	})
 }
 
-// The StatefulSet controller restarts the rest of the batch, one replica at a time, and nothing else.
+// The controller would otherwise replace the pod after the run has stopped, which deletes the volume.
+func TestPartitionedBatchIsWithdrawnIfAPVCIsDeleted(t *testing.T) {
+	t.Parallel()
+	opts := defaultOptions()
+	opts.controllerLag, opts.fixedDelays, opts.maxUnavailableGateOff = 8*time.Second, true, true
+	runSimulation(t, opts, func(f *testSimulator) {
+		f.mustApply(sevenMemberEtcd(etcdImageV1, regions.FailureNode), "install")
+		c, before := f.prepareApply(sevenMemberEtcd(etcdImageV2, regions.FailureNode), "upgrade").withoutReplanning(), f.podUIDs()[west0]
+		c.fault = func(op string, _ int) writeFault {
+			if intent, _ := c.lastIntent("west"); op == "set-rollout" && c.steps[intent.Step].IsBatch() {
+				f.runAfter(time.Second, func() { f.clusters["west"].deletePVCManually(west0, reclaimPolicyDelete) })
+			}
+			return noFault
+		}
+		assert.ErrorIs(f.t, c.executePlan(), rollout.ErrOutdated)
+		time.Sleep(10 * time.Minute)
+		assert.Equal(f.t, f.podUIDs()[west0], before, f.logTail())
+	})
+}
+
+// The StatefulSet controller restarts the rest of the batch, one replica at a time.
 func TestBatchOfAKilledRunFinishesWithoutLosingQuorum(t *testing.T) {
 	t.Parallel()
 	opts := defaultOptions()
 	opts.maxUnavailableGateOff = true
-	for _, losesAnother := range []bool{false, true} {
+	for losesAnother, mostDown := range map[bool]int{false: 1, true: 2} {
 		runSimulation(t, opts, func(f *testSimulator) {
 			f.mustApply(sevenMemberEtcd(etcdImageV1, regions.FailureNode), "install")
 			next := sevenMemberEtcd(etcdImageV2, regions.FailureNode)
@@ -268,7 +288,7 @@ func TestBatchOfAKilledRunFinishesWithoutLosingQuorum(t *testing.T) {
 				restarted = len(f.disruptionOrder)
 				return faultCrashAfterWrite
 			}
-			f.mutateLocked(f.startTrackingAvailability)
+			f.mutateLocked(func() { f.startTrackingAvailability(); f.maxDown = 0 })
 			assert.Assert(f.t, c.executePlan() != nil && c.crashed)
 			if losesAnother {
 				f.mutateLocked(func() {
@@ -277,7 +297,10 @@ func TestBatchOfAKilledRunFinishesWithoutLosingQuorum(t *testing.T) {
 				})
 			}
 			time.Sleep(10 * time.Minute)
-			f.readLocked(func() { assert.DeepEqual(f.t, f.disruptionOrder[restarted:], f.batch) })
+			f.readLocked(func() {
+				assert.DeepEqual(f.t, f.disruptionOrder[restarted:], f.batch)
+				assert.Equal(f.t, f.maxDown, mostDown)
+			})
 			f.mustApply(next, "resumed")
 			assert.Equal(f.t, f.totalDowntime(), time.Duration(0), f.logTail())
 		})
