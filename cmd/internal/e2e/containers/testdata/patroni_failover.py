@@ -336,6 +336,8 @@ class Diagnosis(TestCase):
         wait_for("the advice", lambda: "quorate replace" in self.other.report("member").get("reason", ""))
 
     def test_partitioned_member(self):
+        # The primary's first promotion can abort a clone, and the watchdog clears that warning up to five seconds after the member streams.
+        wait_for("the warning to end", lambda: not any("clone-fails" in member.findings() for member in self.members), 30)
         self.assertEqual([member.findings() for member in self.members], [[], [], []])
         self.assertEqual([member.report("diagnose").get("writable") for member in (self.primary, self.other)], [True, None])
         sh(f"ip link set {self.other.cluster} down")
