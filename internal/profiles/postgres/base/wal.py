@@ -13,8 +13,13 @@ FAILED = "/tmp/archive-failed"
 # either for long, but giving up on a slow one leaves a gap in the archive.
 SECONDS_WITH_SERVER, SECONDS_WITHOUT, RETRY_SECONDS = 600, 60, 120
 
-# pgBackRest's exit code if the archive has the file with other content.
-DIFFERS = 45
+# pgBackRest starts its background process once, and does not notice if that is killed or loses the lock to stanza-create. Another attempt
+# starts a new process, or continues to wait for a running one. It discards an error from between two attempts, so this must not divide
+# io-timeout: a hanging repository would otherwise fail at that moment every time.
+ATTEMPT_SECONDS = 17
+
+# pgBackRest's exit codes if the archive has the file with other content, and if the background process has not reported.
+DIFFERS, TIMED_OUT = 45, 82
 
 
 def count_recent_failures() -> int:
@@ -60,10 +65,17 @@ def pgbackrest(*arguments: str) -> None:
 
 def push(arguments: tuple[str, ...], environment: dict[str, str]) -> int | str:
     """Returns pgBackRest's exit code, or why it was stopped."""
+    began = time.monotonic()
+    while True:
+        code = attempt_push(arguments, {**environment, "PGBACKREST_ARCHIVE_TIMEOUT": str(ATTEMPT_SECONDS)}, began)
+        if code != TIMED_OUT or time.monotonic() - began > SECONDS_WITH_SERVER:
+            return code
+
+
+def attempt_push(arguments: tuple[str, ...], environment: dict[str, str], began: float) -> int | str:
     import subprocess
     import threading
 
-    began = time.monotonic()
     with subprocess.Popen(["pgbackrest", *arguments], env=environment) as process:
         waiter = threading.Thread(target=process.wait)  # waiting with a timeout would poll, which slows down every push
         waiter.start()

@@ -126,6 +126,17 @@ class Archive(pod.TestCase):
         self.assertEqual([settings()[:2], settings(processes=8)[:2]], [["y", "4"], ["y", "8"]])
         self.assertNotEqual(settings()[2], settings(repository={"type": "posix", "path": "/other"})[2])
 
+    def test_only_a_push_that_times_out_is_repeated_until_the_limit(self):
+        def push(*codes):
+            def attempt(*_):
+                self.now += wal.SECONDS_WITH_SERVER / 2.5
+                return codes[attempts.call_count - 1]
+
+            with mock.patch("wal.attempt_push", side_effect=attempt) as attempts:
+                return wal.push(("archive-push", "pg_wal/1"), {}), attempts.call_count
+
+        self.assertEqual([push(82, 0), push(82, 45), push(1), push(82, 82, 82)], [(0, 2), (45, 2), (1, 1), (82, 3)])
+
     def test_after_a_failure_only_a_running_server_pushes_again(self):
         def is_pushed(code=1):
             with mock.patch("wal.push", return_value=code) as push, self.assertRaises(SystemExit) as caught:

@@ -3,6 +3,7 @@ the image's root file system, and a tmpfs as its volume. The caller must be root
 
 ROOTFS, ETCD and SCRIPTS name the image's directory, etcd, and the directory of the scripts."""
 import base64
+import glob
 import itertools
 import json
 import os
@@ -186,6 +187,8 @@ class TestCase(unittest.TestCase):
         self.primary = self.members[0]
         self.expect_success(self.primary.admin("initialise", configuration(**self.settings)))
         self.wait_until_healthy()
+        # The primary's first promotion can abort a clone, and the watchdog clears that warning up to five seconds after the member streams.
+        wait_for("warnings of failed clones to end", lambda: not glob.glob(f"{self.directory}/*/root/tmp/rejoin-failure.json"))
         self.synchronous = self.synchronous_standby()
         [self.other] = set(self.members) - {self.primary, self.synchronous}
         self.expect_success(self.primary.psql("create table commits (n int primary key)"))

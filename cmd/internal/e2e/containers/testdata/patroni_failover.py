@@ -336,8 +336,6 @@ class Diagnosis(TestCase):
         wait_for("the advice", lambda: "quorate replace" in self.other.report("member").get("reason", ""))
 
     def test_partitioned_member(self):
-        # The primary's first promotion can abort a clone, and the watchdog clears that warning up to five seconds after the member streams.
-        wait_for("the warning to end", lambda: not any("clone-fails" in member.findings() for member in self.members), 30)
         self.assertEqual([member.findings() for member in self.members], [[], [], []])
         self.assertEqual([member.report("diagnose").get("writable") for member in (self.primary, self.other)], [True, None])
         sh(f"ip link set {self.other.cluster} down")
@@ -355,16 +353,35 @@ class Defaults(TestCase):
         wait_for("the session to end", lambda: self.primary.query(sessions) == "0", 180)
         sh(f"ip link set {self.other.cluster} up")
 
-    def test_archiving_is_asynchronous_and_backups_are_parallel(self):
-        self.configure(archive=REPOSITORY)
+    def expect_backup(self):
         request = json.dumps({"format_version": "1.0", "operation": "backup", "id": "1",
                               "configuration": json.loads(configuration(archive=REPOSITORY))})
         job = wait_for("the backup", lambda: (job := self.primary.report("archive", request))["state"] != "running" and job)
         self.assertEqual(job["state"], "done", job)
+
+    def test_archiving_is_asynchronous_and_backups_are_parallel(self):
+        self.configure(archive=REPOSITORY)
+        self.expect_backup()
         self.assertIn("current: 4", self.primary.admin("pgbackrest", "help", "backup", "process-max").stdout)
         self.expect_success(self.primary.psql(BULK.format(100_000) + "; select pg_switch_wal()"))
         wait_for("the archiver", lambda: self.primary.query("select count(*) from pg_ls_archive_statusdir() where name ~ 'ready'") == "0")
         self.assertTrue(self.primary.run("find /tmp/pgbackrest/spool -name '*.ok'").stdout)
+
+    def test_archiving_resumes_if_its_background_process_loses_the_lock(self):
+        """The lock is free while pgBackRest starts that process, so stanza-create can take it."""
+        program = pathlib.Path(self.primary.root, "usr/bin/pgbackrest")
+        program.rename(program.with_suffix(".real"))
+        program.write_text("""#!/bin/bash
+            if [[ $* == *archive-push:async* ]] && mkdir /tmp/raced; then
+              exec flock "/tmp/pgbackrest/$PGBACKREST_STANZA-archive-1.lock" sh -c 'pgbackrest.real "$@"; echo $? > /tmp/raced/code' sh "$@"
+            fi
+            exec -a pgbackrest pgbackrest.real "$@"
+            """)
+        program.chmod(0o755)
+        self.configure(archive=REPOSITORY)
+        self.expect_success(self.primary.psql("insert into commits values (-1); select pg_switch_wal()"))
+        self.assertEqual(wait_for("the race", lambda: self.primary.run("cat /tmp/raced/code").stdout.strip()), "50")
+        self.expect_backup()
 
     def test_shared_memory_needs_headroom(self):
         for size, problems in ("900MB", 1), ("600MB", 0):
