@@ -13,9 +13,9 @@ FAILED = "/tmp/archive-failed"
 # either for long, but giving up on a slow one leaves a gap in the archive.
 SECONDS_WITH_SERVER, SECONDS_WITHOUT, RETRY_SECONDS = 600, 60, 120
 
-# pgBackRest starts its background process once, and does not notice if that is killed or loses the lock to stanza-create. Another attempt
-# starts a new process, or continues to wait for a running one. It discards an error from between two attempts, so this must not divide
-# io-timeout: a hanging repository would otherwise fail at that moment every time.
+# archive-push starts its background process once, and does not notice if the process is killed or loses the lock to stanza-create. Another
+# attempt starts a new process, or waits for the running one, but erases an error written between the attempts. Hanging requests fail after
+# a multiple of io-timeout, so keep the two values coprime.
 ATTEMPT_SECONDS = 17
 
 # pgBackRest's exit codes if the archive has the file with other content, and if the background process has not reported.
